@@ -40,7 +40,9 @@ for (const checkout of checkouts)
 	if (!existsSync(resolve(checkout, 'dist'))) refuse(`${checkout} is not built: run \`npm ci\` there`);
 if (spawnSync('time', ['--version']).status !== 0) refuse('needs GNU time; on Debian: apt install time');
 
-/** A row at one size. `costs` has the cheapest run of each checkout, or undefined if the row has failed there. */
+/**
+ * A row at one size. `costs` has the cheapest run of each checkout, or undefined if the row has failed there.
+ */
 type Result = {readonly baselineMs: number; readonly costs: ReadonlyArray<Cost | undefined>};
 
 const cpuMsOf = (cost?: Cost): number => (cost ? cost.program.cpuMs + cost.replicas.cpuMs : Number.NaN);
@@ -62,7 +64,9 @@ async function runOnce([name, , measure]: Row, stage: Stage): Promise<Cost | und
 	}
 }
 
-/** Measures the selected rows at one size. The checkouts take turns, so that other load affects them equally. */
+/**
+ * Measures the selected rows at one size. The checkouts take turns, so that other load affects them equally.
+ */
 async function measureSize(factor: number, discardedRuns: number): Promise<readonly Result[]> {
 	const size = sizeOf(factor);
 	const log = join(home, `chat-${factor}.jsonl`);

@@ -17,7 +17,9 @@ export type ClusterShape = {
 	readonly writeBytesPerSecond?: number;
 };
 
-/** A running system to be measured: its replicas, and a load process that answers each `Job` with a `Result`. */
+/**
+ * A running system to be measured: its replicas, and a load process that answers each `Job` with a `Result`.
+ */
 export type Contender<Job = Load, Result = RunResult> = {
 	readonly name: string;
 	/** The processes of the replicas. */
@@ -77,8 +79,8 @@ class Children {
 }
 
 /**
- * Starts the replicas of a built checkout, and a load process with its client. Without a `roomScript`, the load only
- * writes, and one subscriber reads on a follower.
+ * Starts the replicas of a built checkout, and a load process with its client. Without a `roomScript`, the
+ * load only writes, and one subscriber reads on a follower.
  */
 export async function launchCheckout<Job = Load, Result = RunResult>(
 	checkout: string,
@@ -152,7 +154,10 @@ export async function launchEtcd(version: string): Promise<Contender> {
 	]);
 }
 
-/** Returns the version of the `nats-server` on the PATH, if it is 2.10 or later. Older ones cannot sync each write. */
+/**
+ * Returns the version of the `nats-server` on the PATH, if it is 2.10 or later. Older ones cannot sync each
+ * write.
+ */
 export function findNats(): string | undefined {
 	const output = spawnSync('nats-server', ['--version'], {encoding: 'utf8'}).stdout ?? '';
 	const [version, major, minor] = /(\d+)\.(\d+)\.\S+/.exec(output) ?? [];
@@ -194,8 +199,8 @@ export async function launchNats<Job = Load, Result = RunResult>(
 type Command = readonly [program: string, ...args: string[]];
 
 /**
- * Starts one server of another product for each address, on the same disk as a `BenchCluster`, and a load process
- * whose arguments are the addresses.
+ * Starts one server of another product for each address, on the same disk as a `BenchCluster`, and a load
+ * process whose arguments are the addresses.
  */
 async function launchServers<Job, Result>(
 	name: string,

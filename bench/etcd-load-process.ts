@@ -4,8 +4,8 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {messageBytes, serveRuns} from './timed-run.ts';
 
 /**
- * Generates load for etcd, whose members' client URLs are the arguments. It calls the leader's gRPC method `Put`
- * directly, because the usual npm client saturates before etcd does.
+ * Generates load for etcd, whose members' client URLs are the arguments. It calls the leader's gRPC method
+ * `Put` directly, because the usual npm client saturates before etcd does.
  */
 const urls = process.argv.slice(2);
 

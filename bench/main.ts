@@ -3,7 +3,10 @@ import {constants, setPriority} from 'node:os';
 import {codeOf} from '../source/common/system-errors.ts';
 import {exitWithUsageError} from '../test/tools/command-line.ts';
 
-/** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. README.md in this folder describes each benchmark. */
+/**
+ * The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. README.md in this folder describes each
+ * benchmark.
+ */
 const benchmarks = [
 	'throughput',
 	'room',

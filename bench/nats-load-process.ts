@@ -4,8 +4,8 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {messageBytes, serveRuns} from './timed-run.ts';
 
 /**
- * Generates load for NATS JetStream, whose servers' URLs are the arguments. It speaks the text protocol to the
- * stream's leader directly, so that no client library limits the result.
+ * Generates load for NATS JetStream, whose servers' URLs are the arguments. It speaks the text protocol to
+ * the stream's leader directly, so that no client library limits the result.
  */
 const ports = process.argv.slice(2).map(url => Number(new URL(url).port));
 const stream = 'bench';

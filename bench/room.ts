@@ -10,8 +10,8 @@ import type {Room, RoomResult} from './room/timed-room.ts';
 import {formatRatios, quantile} from './statistics.ts';
 
 /**
- * Benchmark of a room in which all members write and read, beside NATS, in alternating runs. README.md in this folder
- * explains the flags and the columns.
+ * Benchmark of a room in which all members write and read, beside NATS, in alternating runs. README.md in
+ * this folder explains the flags and the columns.
  */
 const plainRows = ['16', '64', '256', '1000', '16x2', '64x4', '256x2', '1000x0.2'];
 const {values: flags} = parseArgs({
@@ -34,7 +34,8 @@ function parseRow(name: string): Row {
 		/^([1-9]\d{0,3})(?:x(\d+(?:\.\d+)?))?(-tls)?$/.exec(name) ??
 		exitWithUsageError('bench', `--row ${name} is not a number of people, as in 64, 256x2 or 256x2-tls`);
 	const room = {people: Number(people), linesPerSecond: Number(lines)};
-	// The write budget would stop members who write flat out, and the arrivals from one address after the 512th.
+	// The write budget would stop members who write flat out, and the arrivals from one address after the
+	// 512th.
 	return {name, room, shape: {f: 1, open: false, writeBytesPerSecond: 0, ...(tls && {tls: true})}};
 }
 

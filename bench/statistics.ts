@@ -1,4 +1,6 @@
-/** Returns the smallest value that is at least as large as this share of the values, or NaN if there are none. */
+/**
+ * Returns the smallest value that is at least as large as this share of the values, or NaN if there are none.
+ */
 export function quantile(values: readonly number[], share: number): number {
 	const sorted = Float64Array.from(values).sort();
 	return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;

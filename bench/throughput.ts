@@ -25,8 +25,8 @@ import {formatRatios, mean, quantile} from './statistics.ts';
 import type {Load, RunResult} from './timed-run.ts';
 
 /**
- * Throughput benchmark of this checkout, the floor, etcd and NATS, in alternating runs. README.md in this folder
- * explains the flags and the columns.
+ * Throughput benchmark of this checkout, the floor, etcd and NATS, in alternating runs. README.md in this
+ * folder explains the flags and the columns.
  */
 const {values: flags} = parseArgs({
 	options: {
@@ -133,8 +133,8 @@ function printLines(row: string, byLaunch: readonly Series[][]): void {
 }
 
 /**
- * Measures these rows. Each launch starts a new cluster for each contender, and uses it for all rows. Every other
- * launch reverses their order, so that no contender profits from its place.
+ * Measures these rows. Each launch starts a new cluster for each contender, and uses it for all rows. Every
+ * other launch reverses their order, so that no contender profits from its place.
  */
 async function measureCluster(shape: ClusterShape, rows: readonly string[]): Promise<void> {
 	const launchers = [() => launchCheckout('.', shape), () => launchFloor(shape)];

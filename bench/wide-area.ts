@@ -10,8 +10,8 @@ import {TcpProxies} from '../test/soak/harness/tcp-proxies.ts';
 
 /**
  * Wide-area benchmark: every replica is at a site of its own, behind proxies that delay its links to the
- * others. One client sends one message at a time to the replica at its site, without added delay. The argument
- * is the round trip between sites in milliseconds.
+ * others. One client sends one message at a time to the replica at its site, without added delay. The
+ * argument is the round trip between sites in milliseconds.
  */
 const roundTripMs = Number(process.argv[2] ?? 80);
 const warmUpMessages = 20;

@@ -9,7 +9,9 @@ export class Bell {
 		this.#write = write;
 	}
 
-	/** Rings the bell and writes the control sequence `notification`. Does neither if the bell has just rung. */
+	/**
+	 * Rings the bell and writes the control sequence `notification`. Does neither if the bell has just rung.
+	 */
 	ring(notification = ''): void {
 		if (performance.now() - this.#rungAtMs < minIntervalMs) return;
 		this.#rungAtMs = performance.now();

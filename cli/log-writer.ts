@@ -34,7 +34,9 @@ export class LogWriter {
 		if (this.#retry === undefined) this.#writeOrRetry();
 	}
 
-	/** Blocks the whole process until all lines are written, but at most for `timeoutMs`. Call before exiting. */
+	/**
+	 * Blocks the whole process until all lines are written, but at most for `timeoutMs`. Call before exiting.
+	 */
 	flush(timeoutMs: number): void {
 		const deadline = performance.now() + timeoutMs;
 		const neverNotified = new Int32Array(new SharedArrayBuffer(4));

@@ -23,7 +23,9 @@ async function run(argv: readonly string[]): Promise<number> {
 	}
 }
 
-/** How long an exiting service waits for a stalled reader of its log. The reason for a failure is worth more. */
+/**
+ * How long an exiting service waits for a stalled reader of its log. The reason for a failure is worth more.
+ */
 const flushTimeoutMs = {afterStop: 100, afterFailure: 5000};
 
 /** The only function that exits the process. A nonzero exit code from a shutdown signal overrides `code`. */

@@ -31,7 +31,9 @@ export function logWithoutWaiting(): void {
 	);
 }
 
-/** Gives the reader of a service's log up to `timeoutMs` to take the last lines. Nothing else runs meanwhile. */
+/**
+ * Gives the reader of a service's log up to `timeoutMs` to take the last lines. Nothing else runs meanwhile.
+ */
 export const flushLog = (timeoutMs: number): void => serviceWriter?.flush(timeoutMs);
 
 /** Writes a progress or error line to standard error, in place of the line that `showProgress` has drawn. */
@@ -80,7 +82,10 @@ export function logError(error: unknown): number {
 	return isUserError ? error.exitCode : exitCodes.failure;
 }
 
-/** Escapes characters that could forge or hide a log line. Paths, arguments and OS messages can contain anything. */
+/**
+ * Escapes characters that could forge or hide a log line. Paths, arguments and OS messages can contain
+ * anything.
+ */
 const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/[\n\t]/g, ' ');
 
 let needsReader = false;

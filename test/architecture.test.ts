@@ -422,6 +422,19 @@ test('one module sends chat messages to clients', () => {
 	expect(senders).toEqual(['source/chat/server/endpoint/message-gate.ts']);
 });
 
+test('comments fit into the 110 columns of the code, since the formatter does not wrap them', () => {
+	const isTooLong = (line: string) =>
+		/^\t*(?:\/\*\*| \*|\/\/) (?!biome-ignore)/.test(line) && [...line.replaceAll('\t', '  ')].length > 110;
+	expect(
+		sources.flatMap(path =>
+			textOf(path)
+				.split('\n')
+				.filter(isTooLong)
+				.map(line => `${path}: ${line}`),
+		),
+	).toEqual([]);
+});
+
 test('every source file has a doc comment', () => {
 	const undocumented = within('source', 'cli/tui', 'bench').filter(
 		path =>

@@ -1,4 +1,6 @@
-/** Checks that the developers' pages name only code that exists, and that the users' pages name no commits. */
+/**
+ * Checks that the developers' pages name only code that exists, and that the users' pages name no commits.
+ */
 import {basename, dirname} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {filesIn, textOf} from './source-files.ts';
@@ -30,7 +32,9 @@ function codeSpansOf(page: string): readonly string[] {
 	return Array.from(prose.matchAll(/`([^`]+)`/g), ([, span]) => span!.replace(/\s+/g, ' '));
 }
 
-/** Returns the words of a source file outside its comments. Strings count, since they name events and fields. */
+/**
+ * Returns the words of a source file outside its comments. Strings count, since they name events and fields.
+ */
 function wordsOf(path: string): ReadonlySet<string> {
 	// Strings are matched too, so that a `/*` or `//` inside one does not start a comment.
 	const stringOrComment =
@@ -45,7 +49,9 @@ const vocabularies = files
 
 const fileName = /^[\w*./-]*[\w*]\.(?:tsx?|[cm]?js|css|md)$/;
 
-/** Returns the parts of a name such as `camelCase`, `PascalCase()` or `Class.#member`, or none for other text. */
+/**
+ * Returns the parts of a name such as `camelCase`, `PascalCase()` or `Class.#member`, or none for other text.
+ */
 function identifiersOf(span: string): readonly string[] {
 	const name = /^#?[a-z]\w*(?:\.#?[a-z]\w*)*(?=$|\(.*\)$)/i.exec(span)?.[0];
 	if (name === undefined || fileName.test(name) || !/[a-z][A-Z]|^[A-Z][a-z]/.test(name)) return [];
@@ -59,8 +65,8 @@ function isInCode(span: string): boolean {
 }
 
 /**
- * Whether the name, in which `*` is a wildcard, is a path from the repository root or the end of one. In a README, such
- * a partial path must lie below the README's folder.
+ * Whether the name, in which `*` is a wildcard, is a path from the repository root or the end of one. In a
+ * README, such a partial path must lie below the README's folder.
  */
 function isFile(name: string, page: string): boolean {
 	const folder = basename(page) === 'README.md' ? `${dirname(page)}/` : '';
@@ -101,7 +107,8 @@ describe('the check of names', () => {
 });
 
 test("of the users' pages, only the changelog and the compatibility promises name commits", () => {
-	// A hash has digits and letters. The ids in examples have another length, an ellipsis, or a file name around them.
+	// A hash has digits and letters. The ids in examples have another length, an ellipsis, or a file name
+	// around them.
 	const commit = /(?<![\w.-])(?=[a-f]*\d)(?=\d*[a-f])(?:[\da-f]{7,12}|[\da-f]{40})(?![\w…])/;
 	expect(usersPages.filter(page => commit.test(textOf(page)))).toEqual([
 		'docs/changelog.md',

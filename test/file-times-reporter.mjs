@@ -15,7 +15,8 @@ export default class FileTimesReporter {
 			.toSorted((one, other) => other.ms - one.ms);
 		const rows = times.filter(({ms}) => ms >= minListedMs).map(({path, ms}) => rowOf(ms, path));
 		const short = times.slice(rows.length);
-		if (short.length > 0) rows.push(rowOf(sumOf(short), `${short.length} under ${minListedMs / 1000} s each`));
+		if (short.length > 0)
+			rows.push(rowOf(sumOf(short), `${short.length} under ${minListedMs / 1000} s each`));
 		process.stderr.write(`\nTime of each file:\n${rows.join('')}${rowOf(sumOf(times), 'in total')}`);
 	}
 }

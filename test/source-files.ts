@@ -5,8 +5,8 @@ import {dirname, join, resolve} from 'node:path';
 export const root = resolve(import.meta.dirname, '..');
 
 /**
- * Returns the files under these folders, as `/`-separated paths relative to the repository root. Hidden files, which
- * editors and file managers leave behind, are omitted.
+ * Returns the files under these folders, as `/`-separated paths relative to the repository root. Hidden
+ * files, which editors and file managers leave behind, are omitted.
  */
 export function filesIn(...folders: readonly string[]): readonly string[] {
 	return folders.flatMap(folder =>

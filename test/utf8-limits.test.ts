@@ -1,4 +1,7 @@
-/** Wherever a size in bytes could be estimated from a string's length, crosses the limit with each width of UTF-8. */
+/**
+ * Wherever a size in bytes could be estimated from a string's length, crosses the limit with each width of
+ * UTF-8.
+ */
 import {describe, expect, test} from '@jest/globals';
 import {JournalValues} from '../source/chat/admin/backup/journal-values.ts';
 import {maxTextBytes} from '../source/chat/model/protocol/limits.ts';

@@ -1,6 +1,6 @@
 /**
- * The environment variables that tests see. All others are dropped, so that the result does not depend on who runs the
- * tests. environment.test.ts fails if a test reads a variable that is not listed here.
+ * The environment variables that tests see. All others are dropped, so that the result does not depend on who
+ * runs the tests. environment.test.ts fails if a test reads a variable that is not listed here.
  */
 
 /** The settings with which a developer controls the tests. */
@@ -21,7 +21,10 @@ const settings = [
 	'UPDATE_SCRIPTS',
 ];
 
-/** The variables that keep their values: the settings, and those that are needed to start jest and other programs. */
+/**
+ * The variables that keep their values: the settings, and those that are needed to start jest and other
+ * programs.
+ */
 export const inheritedVariables: readonly string[] = [
 	...settings,
 	'JEST_WORKER_ID',
@@ -41,7 +44,8 @@ export const fixedVariables = {
 	USER: 'tester',
 	// Keep hints independent of where the checkout is.
 	PAXOS_CHAT_COMMAND: 'npx paxos-chat',
-	// Allow small files and short timeouts, so that tests cover more in less time, and keep errors in drawing fatal.
+	// Allow small files and short timeouts, so that tests cover more in less time, and keep errors in drawing
+	// fatal.
 	PAXOS_CHAT_TEST_SETTINGS: '1',
 	npm_config_update_notifier: 'false',
 } as const;

@@ -9,7 +9,9 @@ const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta
 const node = pathOf('shims/node.ts');
 const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
 
-/** Excludes the real disk and socket modules, which the replication library exports but the page never uses. */
+/**
+ * Excludes the real disk and socket modules, which the replication library exports but the page never uses.
+ */
 const withoutSystem: Plugin = {
 	name: 'without-system',
 	setup({onResolve}) {

@@ -47,7 +47,9 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 const lightScheme = matchMedia('(prefers-color-scheme: light)');
 const backgroundOf = () => (lightScheme.matches ? 'light' : 'dark');
 
-/** The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls. */
+/**
+ * The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls.
+ */
 export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
@@ -93,7 +95,9 @@ export class Page {
 		requestAnimationFrame(onFrame);
 	}
 
-	/** Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused. */
+	/**
+	 * Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused.
+	 */
 	openScreen({client, monitor, info, nick, view, keepsView, room, ...options}: ScreenOptions): void {
 		const kept = keepsView && this.screen && keptViewOf(this.screen.state);
 		this.screen?.close();
@@ -240,7 +244,10 @@ export class Page {
 		}
 	}
 
-	/** Installs the page's shortcuts. F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
+	/**
+	 * Installs the page's shortcuts. F6 moves the focus out of the terminal and back, because the terminal uses
+	 * Tab.
+	 */
 	#listenForKeys(): void {
 		const {toggle, step} = this.#player;
 		const leaveTerminal = () =>

@@ -1,6 +1,6 @@
 /**
- * Ignores the second click of a double click, because the first may have moved another button under the pointer. It
- * still counts on a button that has kept its label and plays no move, such as Next or Step.
+ * Ignores the second click of a double click, because the first may have moved another button under the
+ * pointer. It still counts on a button that has kept its label and plays no move, such as Next or Step.
  */
 export function ignoreRepeatedClicks(): void {
 	let label: string | undefined;

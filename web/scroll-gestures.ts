@@ -1,6 +1,7 @@
 /**
- * Reports the wheel and vertical swipes on an element as whole rows, negative towards the top. `onScroll` returns
- * whether anything moved; if not, the page scrolls instead. The element's `touch-action` must exclude `pan-y`.
+ * Reports the wheel and vertical swipes on an element as whole rows, negative towards the top. `onScroll`
+ * returns whether anything moved; if not, the page scrolls instead. The element's `touch-action` must exclude
+ * `pan-y`.
  */
 export function listenForScrolling(element: HTMLElement, onScroll: (rows: number) => boolean): void {
 	const rowHeight = () => Number.parseFloat(getComputedStyle(element).lineHeight);

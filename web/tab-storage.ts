@@ -1,4 +1,7 @@
-/** Keeps texts for this tab: they survive reloads and navigation, but are not shown to the next user of the browser. */
+/**
+ * Keeps texts for this tab: they survive reloads and navigation, but are not shown to the next user of the
+ * browser.
+ */
 import {attempt} from '../source/common/system-errors.ts';
 
 /** Returns undefined if nothing is stored, or if the browser blocks storage. */

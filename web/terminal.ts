@@ -6,7 +6,10 @@ import type {UiEvent} from '../source/screen/ui-events.ts';
 import {isAmbiguousRead} from '../source/screen/update/ambiguous-input.ts';
 import {createElement, find} from './element.ts';
 
-/** The only Ctrl and Alt shortcuts that the terminal captures. The browser keeps the rest, such as zoom and find. */
+/**
+ * The only Ctrl and Alt shortcuts that the terminal captures. The browser keeps the rest, such as zoom and
+ * find.
+ */
 const terminalShortcuts =
 	/^(?:ctrl\+(?:[cegosy]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
@@ -18,7 +21,10 @@ export const isCaptured = (name: string): boolean =>
 const namedKeys =
 	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
-/** Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be wider. */
+/**
+ * Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be
+ * wider.
+ */
 const partPattern = /([ -~\u00a0-\u00ff\u2500-\u259f]+)|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
 
 /** Renders the TUI as selectable, searchable HTML text, and turns keyboard input into TUI events. */
@@ -27,11 +33,16 @@ export class Terminal {
 	readonly #element = find('#terminal');
 	readonly #screen = find('#terminal .screen');
 	readonly #cursor = find('#terminal .cursor');
-	/** An invisible text area that receives typed text, including from input methods and on-screen keyboards. */
+	/**
+	 * An invisible text area that receives typed text, including from input methods and on-screen keyboards.
+	 */
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
-	/** `onButton` receives the index of a question's button that was clicked or tapped, and `onFold` that of a fold from the end. */
+	/**
+	 * `onButton` receives the index of a question's button that was clicked or tapped, and `onFold` that of a
+	 * fold from the end.
+	 */
 	constructor(
 		dispatch: (event: UiEvent) => void,
 		onButton: (index: number) => void,
@@ -87,7 +98,9 @@ export class Terminal {
 		};
 	}
 
-	/** Arranges the same panes as `<App>` does in a terminal. `isAsking` means that the dialog is a question. */
+	/**
+	 * Arranges the same panes as `<App>` does in a terminal. `isAsking` means that the dialog is a question.
+	 */
 	draw(
 		{columns, rows, theme, header, banner, panes, isStacked, hints, cursor}: ScreenContent,
 		isAsking: boolean,
@@ -146,7 +159,9 @@ export class Terminal {
 	}
 }
 
-/** Makes the children of `parent` match `wanted`. Unchanged rows are kept, so that a text selection survives. */
+/**
+ * Makes the children of `parent` match `wanted`. Unchanged rows are kept, so that a text selection survives.
+ */
 function patchChildren(parent: Element, wanted: readonly Element[]): void {
 	while (parent.childElementCount > wanted.length) parent.lastElementChild!.remove();
 	for (const [index, element] of wanted.entries()) {

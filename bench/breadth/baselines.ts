@@ -7,12 +7,16 @@ import {usageOfCommand} from './usage.ts';
 /** The plain jobs with which the rows are compared; bench/README.md describes them. */
 export type Baseline = 'start' | 'ink' | 'grep' | 'hash' | 'parse' | 'append';
 
-/** A program that draws one word. It uses the bundled Ink, which loads several times faster than the package. */
+/**
+ * A program that draws one word. It uses the bundled Ink, which loads several times faster than the package.
+ */
 const oneFrame = `
 	import {react, render, Text} from '${import.meta.resolve('../../dist/cli/bundle/ink.js')}';
 	render(react.createElement(Text, {}, 'hello')).unmount();`;
 
-/** Resolves with the CPU time of each baseline in milliseconds, for this chat.jsonl and these new messages. */
+/**
+ * Resolves with the CPU time of each baseline in milliseconds, for this chat.jsonl and these new messages.
+ */
 export async function measureBaselines(
 	log: string,
 	texts: readonly string[],

@@ -11,7 +11,10 @@ const [, , checkout, name, argument] = process.argv;
 export const importBuilt = <Module>(path: string): Promise<Module> =>
 	import(pathToFileURL(resolve(checkout!, 'dist', path)).href);
 
-/** Prepares the job that the second argument names, prints `ready`, runs it after a line of input, and prints `done`. */
+/**
+ * Prepares the job that the second argument names, prints `ready`, runs it after a line of input, and prints
+ * `done`.
+ */
 export async function serveJob(jobs: Readonly<Record<string, Job>>): Promise<void> {
 	const run = await jobs[name!]!(argument!);
 	process.stdout.write('ready\n');

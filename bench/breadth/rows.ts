@@ -60,8 +60,8 @@ async function measureIrc(stage: Stage, commands: readonly string[], answer: Reg
 }
 
 /**
- * Measures messages to a new room, whose only lines are their echoes. A connection sends no more than its allowance
- * for a burst, because waiting for the rate limit would measure idle replicas.
+ * Measures messages to a new room, whose only lines are their echoes. A connection sends no more than its
+ * allowance for a burst, because waiting for the rate limit would measure idle replicas.
  */
 async function measureIrcMessages(stage: Stage): Promise<Cost> {
 	const connect = await stage.startGateway();
@@ -85,7 +85,10 @@ async function measureIrcMessages(stage: Stage): Promise<Cost> {
 	});
 }
 
-/** Measures a program that receives the workload's texts, and then `last`. The replicas' work belongs to the rows that send. */
+/**
+ * Measures a program that receives the workload's texts, and then `last`. The replicas' work belongs to the
+ * rows that send.
+ */
 async function measureReceiving(
 	stage: Stage,
 	receiver: {readonly pid: number},
@@ -122,7 +125,10 @@ function privateRows(name: string, others: number, flags: readonly string[] = []
 	];
 }
 
-/** All rows, in the order in which they run. Those that add messages come last, so the others read the same log. */
+/**
+ * All rows, in the order in which they run. Those that add messages come last, so the others read the same
+ * log.
+ */
 export const rows: readonly Row[] = [
 	['command --help', ['start'], stage => stage.measureCommand(['--help'])],
 	['command members', ['start'], stage => stage.measureCommand(['members'])],

@@ -12,7 +12,9 @@ const screens = {
 } as const;
 type Screen = keyof typeof screens;
 
-/** Opens a screen, and waits for the end of its search for mentions, which shows only in the replicas' work. */
+/**
+ * Opens a screen, and waits for the end of its search for mentions, which shows only in the replicas' work.
+ */
 export async function openScreen(
 	stage: Stage,
 	name: Screen,
@@ -57,7 +59,9 @@ export async function measureStart(stage: Stage, name: Screen, start: 'first' | 
 	return stage.measure(async () => usageOf([(await openScreen(stage, name, device)).pid]));
 }
 
-/** An input to the TUI. It ends when the screen matches the pattern, or without one, when the screen changes. */
+/**
+ * An input to the TUI. It ends when the screen matches the pattern, or without one, when the screen changes.
+ */
 type Step = readonly [input: string, shown?: RegExp];
 
 async function perform(screen: TestTerminal, steps: readonly Step[]): Promise<void> {

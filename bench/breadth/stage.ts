@@ -28,7 +28,10 @@ export type Dialogue = {
 	expect(pattern: RegExp, count?: number): Promise<string>;
 };
 
-/** The input that all checkouts are given at one size: a chat.jsonl, the texts of new messages, and the user's key. */
+/**
+ * The input that all checkouts are given at one size: a chat.jsonl, the texts of new messages, and the user's
+ * key.
+ */
 export type Workload = {
 	readonly size: Size;
 	readonly log: string;
@@ -107,7 +110,9 @@ export class Stage {
 		};
 	}
 
-	/** Starts an IRC gateway until `endPrograms`, and resolves with a function that opens a connection to it. */
+	/**
+	 * Starts an IRC gateway until `endPrograms`, and resolves with a function that opens a connection to it.
+	 */
 	async startGateway(): Promise<() => Promise<Dialogue>> {
 		const gateway = this.#start(['irc', '--listen', '127.0.0.1:0'], this.#program);
 		const portPattern = /port (\d+)/;

@@ -29,7 +29,9 @@ const userNick = 'bench';
 export const asUser = ['--nick', userNick];
 /** The person's rooms besides the main one. */
 export const joinedRooms = Array.from({length: 19}, (_, index) => `#room${index}`);
-/** How many messages #quiet has, and the person's conversation with person0, and how many replies the thread. */
+/**
+ * How many messages #quiet has, and the person's conversation with person0, and how many replies the thread.
+ */
 export const quietCount = 20;
 export const threadRoot = 2;
 
@@ -45,7 +47,9 @@ export const languages = {
 
 const extras = ['👍', '"quoted"', 'café', 'https://example.org/a/b', '`code`', '@person0'];
 
-/** Returns a seeded source of sentences in all languages, in which a few words are frequent and most are rare. */
+/**
+ * Returns a seeded source of sentences in all languages, in which a few words are frequent and most are rare.
+ */
 export function createSentences(): () => string {
 	const random = new Random(1);
 	const repeat = (count: number, create: () => string) => Array.from({length: count}, create);
@@ -75,9 +79,10 @@ const originalOf = ({client, nick}: Author, room: string): Original => ({
 });
 
 /**
- * Writes a team's chat.jsonl, in a version that the previous release reads too. About 2% of the messages are private,
- * 2% are edits, 3% replies and 4% reactions. Of the others, 70% are in the main room. The messages of `quietCount` are
- * spread evenly over the history. `account` is the key from which that of the benchmark's person is derived.
+ * Writes a team's chat.jsonl, in a version that the previous release reads too. About 2% of the messages are
+ * private, 2% are edits, 3% replies and 4% reactions. Of the others, 70% are in the main room. The messages
+ * of `quietCount` are spread evenly over the history. `account` is the key from which that of the benchmark's
+ * person is derived.
  */
 export function writeTeamChat(path: string, {history, people, rooms}: Size, account: Identity): void {
 	const random = new Random(2);

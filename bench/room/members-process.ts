@@ -3,7 +3,10 @@ import {pathToFileURL} from 'node:url';
 import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import {serveRooms} from './timed-room.ts';
 
-/** Invited members, who use the client library of a checkout. The arguments are that checkout and a cluster.json. */
+/**
+ * Invited members, who use the client library of a checkout. The arguments are that checkout and a
+ * cluster.json.
+ */
 const [, , checkout, configPath] = process.argv;
 const importFromCheckout = (path: string) => import(pathToFileURL(resolve(checkout!, path)).href);
 const {connect, createIdentity, readConfig}: typeof import('../../source/chat/index.ts') =

@@ -4,8 +4,8 @@ import {connect} from '@nats-io/transport-node';
 import {serveRooms} from './timed-room.ts';
 
 /**
- * People who use the Node client of NATS JetStream, whose servers' URLs are the arguments. Each has a connection to
- * the stream's leader, and an ordered consumer, which is how NATS reads a stream without gaps.
+ * People who use the Node client of NATS JetStream, whose servers' URLs are the arguments. Each has a
+ * connection to the stream's leader, and an ordered consumer, which is how NATS reads a stream without gaps.
  */
 const urls = process.argv.slice(2);
 const stream = 'room';

@@ -10,7 +10,9 @@ const sampleInterval = 7;
 /** How many people arrive at once. */
 const arrivals = 16;
 
-/** A room in which everybody writes and reads. At 0 `linesPerSecond` each, people write as fast as they can. */
+/**
+ * A room in which everybody writes and reads. At 0 `linesPerSecond` each, people write as fast as they can.
+ */
 export type Room = {readonly people: number; readonly linesPerSecond: number};
 
 export type RoomResult = {

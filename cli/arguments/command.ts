@@ -22,7 +22,9 @@ export type Command = {
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];
-	/** Resolves with the exit code, or with nothing for success. Imports the code lazily, to keep `--help` fast. */
+	/**
+	 * Resolves with the exit code, or with nothing for success. Imports the code lazily, to keep `--help` fast.
+	 */
 	run(args: readonly string[], flags: Flags): Promise<number> | Promise<void>;
 };
 

@@ -100,7 +100,10 @@ const switches = Object.fromEntries(
 		]),
 );
 
-/** meow would take the word `true` or `false` behind a switch for its value, so such a switch is given one of its own. */
+/**
+ * meow would take the word `true` or `false` behind a switch for its value, so such a switch is given one of
+ * its own.
+ */
 const withoutSwitchValues = (argv: readonly string[]): readonly string[] =>
 	argv.map((word, index) => {
 		const name = flagsBySpelling.get(word);
@@ -145,7 +148,9 @@ function withProgramApart(argv: readonly string[]): readonly string[] {
 		: argv;
 }
 
-/** Rejects a flag, or `--`, after the first word of TEXT: it may be a part of the text, which would lose it. */
+/**
+ * Rejects a flag, or `--`, after the first word of TEXT: it may be a part of the text, which would lose it.
+ */
 function refuseFlagsInText(argv: readonly string[]): void {
 	// TEXT follows the command and ROOM.
 	const spellings = argv.slice(positionalsIn(argv)[2] ?? argv.length).map(word => word.split('=', 1)[0]!);

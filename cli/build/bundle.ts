@@ -26,8 +26,8 @@ export async function bundle({plugins = [], ...options}: BuildOptions): Promise<
 		define: {
 			// Selects React's production build.
 			'process.env.NODE_ENV': '"production"',
-			// With DEV=true, Ink would print a stack trace, and load its developer tools from beside the program, where
-			// another user may have put them.
+			// With DEV=true, Ink would print a stack trace, and load its developer tools from beside the program,
+			// where another user may have put them.
 			'process.env.DEV': 'undefined',
 			// Yoga would load all of Node's `fetch`, only to read its own WebAssembly from a data URL.
 			fetch: 'undefined',

@@ -54,8 +54,8 @@ const run = (program: string, ...args: readonly string[]) =>
 	execFileSync(program, args, {cwd: root, stdio: 'pipe'});
 
 /**
- * Returns the licence of the running Node, which is the one that gets embedded. The archives of nodejs.org have it
- * beside `bin`, and the package `node` has it in the package that provides its binary.
+ * Returns the licence of the running Node, which is the one that gets embedded. The archives of nodejs.org
+ * have it beside `bin`, and the package `node` has it in the package that provides its binary.
  */
 function nodeLicense(): string {
 	const prefix = resolve(process.execPath, '../..');
@@ -71,8 +71,8 @@ function nodeLicense(): string {
 }
 
 /**
- * Builds the executable and its LICENSES.txt in the directory `destination`, and resolves with the executable's path.
- * Rejects with a UserError if the running Node comes without its licence.
+ * Builds the executable and its LICENSES.txt in the directory `destination`, and resolves with the
+ * executable's path. Rejects with a UserError if the running Node comes without its licence.
  */
 export async function buildExecutable(destination: string): Promise<string> {
 	if (process.platform === 'win32') throw new Error('there is no executable for Windows: build it in WSL');

@@ -1,4 +1,7 @@
-/** An esbuild plugin that puts `inkCaches` in front of Ink's text functions. It fails the build if Ink has changed. */
+/**
+ * An esbuild plugin that puts `inkCaches` in front of Ink's text functions. It fails the build if Ink has
+ * changed.
+ */
 import {createHash} from 'node:crypto';
 import {readFileSync} from 'node:fs';
 import {resolve} from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * Builds dist/cli/bundle: the command line as one module, and Ink with React as another, which only the TUI loads.
- * Node takes longer to find and link the 300 modules of a short command than to run it. The bundle evaluates each part
- * when it is first used.
+ * Builds dist/cli/bundle: the command line as one module, and Ink with React as another, which only the TUI
+ * loads. Node takes longer to find and link the 300 modules of a short command than to run it. The bundle
+ * evaluates each part when it is first used.
  */
 import {writeFileSync} from 'node:fs';
 import {resolve} from 'node:path';
@@ -10,8 +10,8 @@ import {bundle, joinLicenses, readInRoot, root} from './bundle.ts';
 import {leanInk} from './lean-ink.ts';
 
 /**
- * The only packages in main.js. Every command needs them, and they are slow to load: one has many small modules, and
- * the other imports whole parts of Node, which evaluates all of their getters.
+ * The only packages in main.js. Every command needs them, and they are slow to load: one has many small
+ * modules, and the other imports whole parts of Node, which evaluates all of their getters.
  */
 const included = /^(?:@exodus\/bytes\/|meow$)/;
 
@@ -22,8 +22,8 @@ const inkWithReact = `
 	export {default as jsxRuntime} from 'react/jsx-runtime';`;
 
 /**
- * Returns code that loads a package while DEBUG is hidden. socket.io's `debug` reads that variable once, and would
- * then log every packet.
+ * Returns code that loads a package while DEBUG is hidden. socket.io's `debug` reads that variable once, and
+ * would then log every packet.
  */
 const withoutDebug = (name: string): string => `(() => {
 	const {DEBUG} = process.env;
@@ -35,7 +35,9 @@ const withoutDebug = (name: string): string => `(() => {
 	}
 })()`;
 
-/** The code that loads each package for which a plain `require` does not suffice. Ink has a top-level await. */
+/**
+ * The code that loads each package for which a plain `require` does not suffice. Ink has a top-level await.
+ */
 const loaders: Readonly<Record<string, string>> = {
 	ink: "await import('./ink.js')",
 	react: "(await import('./ink.js')).react",
@@ -44,7 +46,10 @@ const loaders: Readonly<Record<string, string>> = {
 	'socket.io-client': withoutDebug('socket.io-client'),
 };
 
-/** Returns a module that has the exports of a package, or of a part of Node, and loads it only when it is evaluated. */
+/**
+ * Returns a module that has the exports of a package, or of a part of Node, and loads it only when it is
+ * evaluated.
+ */
 async function standInFor(name: string): Promise<string> {
 	const load = loaders[name] ?? `require('${name}')`;
 	const keys = Object.keys(await import(name)).filter(key => /^\w+$/.test(key));
@@ -56,7 +61,10 @@ async function standInFor(name: string): Promise<string> {
 	return [`const loaded = ${load};`, ...exports].join('\n');
 }
 
-/** esbuild would move the import of an external package to the top of the bundle, where every command pays for it. */
+/**
+ * esbuild would move the import of an external package to the top of the bundle, where every command pays for
+ * it.
+ */
 const lazyPackages: Plugin = {
 	name: 'lazy-packages',
 	setup({onResolve, onLoad}) {
@@ -86,8 +94,8 @@ const licenses = await Promise.all([
 	}),
 ]);
 
-// esbuild leaves the characters of regular expressions as they are. A single one beyond ASCII makes Node decode the
-// whole file, and keep it with two bytes for each character.
+// esbuild leaves the characters of regular expressions as they are. A single one beyond ASCII makes Node
+// decode the whole file, and keep it with two bytes for each character.
 const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 const main = `${outdir}/main.js`;
 writeFileSync(resolve(root, main), readInRoot(main).replace(/[\u0080-\uffff]/g, escaped));

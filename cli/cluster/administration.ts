@@ -20,7 +20,9 @@ export async function openAdminClient(context: Context, what: string): Promise<A
 	});
 }
 
-/** Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1. */
+/**
+ * Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1.
+ */
 export const errorFromOutcome = (outcome: AdminCommandResult): UserError =>
 	new UserError(
 		outcome.ok ? '' : outcome.reason,

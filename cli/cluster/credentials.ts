@@ -16,7 +16,10 @@ import {type Context, secretOf} from './context.ts';
 export const credentialsOf = async (context: Context, warn = (_line: string) => {}): Promise<Credentials> =>
 	readCredentials(context, await secretOf(context), warn);
 
-/** Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is none. */
+/**
+ * Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is
+ * none.
+ */
 export async function requireSecret(context: Context, what: string): Promise<ClusterSecret> {
 	const {cluster, flags, isDataForeign} = context;
 	if (isDataForeign || (cluster.invitation && !(await secretOf(context))))

@@ -1,6 +1,7 @@
 /**
- * The log finds a name by its key, which look-alikes share, and former nicks count too. That keeps a thief from
- * escaping by a new spelling, but lets a command hit somebody whom the operator did not mean. So commands look first.
+ * The log finds a name by its key, which look-alikes share, and former nicks count too. That keeps a thief
+ * from escaping by a new spelling, but lets a command hit somebody whom the operator did not mean. So
+ * commands look first.
  */
 import {includesName, nicksOf} from '../../source/chat/model/people/names.ts';
 import type {MemberList, OpenInvitation} from '../../source/chat/model/protocol/events.ts';
@@ -32,7 +33,10 @@ export type NameHolders = {
 	readonly invitations: readonly OpenInvitation[];
 };
 
-/** Finds the holders of a name. If no replica can list them, it rejects, or with --force resolves with undefined. */
+/**
+ * Finds the holders of a name. If no replica can list them, it rejects, or with --force resolves with
+ * undefined.
+ */
 export async function findHolders(context: Context, name: string): Promise<NameHolders | undefined> {
 	const {flags} = context;
 	return withClient(context, await credentialsOf(context), async (client, withTimeout) => {
@@ -105,7 +109,9 @@ export function refuseOthers(context: Context, name: string, affected: Partial<N
 		);
 }
 
-/** Throws a UserError that states the problem, and offers `remedy` or --force. With --force, it only warns. */
+/**
+ * Throws a UserError that states the problem, and offers `remedy` or --force. With --force, it only warns.
+ */
 export function requireForce({flags}: Context, problem: string, remedy: string): void {
 	if (!flags.force)
 		throw new UserError(`${problem}; nothing was changed: ${remedy}, or repeat the command with --force`);

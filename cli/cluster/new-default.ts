@@ -5,8 +5,9 @@ import {shellQuote} from '../../source/common/platform.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 
 /**
- * Returns a note for an account that has made `folder` its default, and also uses a chat through a cluster.json, beside
- * which unattended commands now refuse to guess; see `refuseTwoChats`. Any other account gets no lines.
+ * Returns a note for an account that has made `folder` its default, and also uses a chat through a
+ * cluster.json, beside which unattended commands now refuse to guess; see `refuseTwoChats`. Any other account
+ * gets no lines.
  */
 export function noteOnNewDefault({config, name}: ChatFolder): readonly string[] {
 	const isBesideOther = attempt(() => !isSameChat(readConfig('cluster.json'), readConfig(config)));

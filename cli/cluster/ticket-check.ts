@@ -1,4 +1,7 @@
-/** Asks the running replicas whether a ticket is current, and whether a machine may give up what it has for it. */
+/**
+ * Asks the running replicas whether a ticket is current, and whether a machine may give up what it has for
+ * it.
+ */
 
 import type {Holdings, MachinePaths} from '../../source/chat/admin/enrollment/enrollment.ts';
 import {type Ticket, ticketFromFiles} from '../../source/chat/admin/enrollment/ticket.ts';
@@ -47,9 +50,9 @@ async function ask(ticket: Ticket): Promise<ClusterAnswer> {
 }
 
 /**
- * Rejects with a UserError if the ticket may be an old or a foreign one. A machine gives up another cluster's files
- * only if a voter accepts the ticket, and that other cluster no longer works. An empty machine needs no answer, since
- * the founder may not have started yet.
+ * Rejects with a UserError if the ticket may be an old or a foreign one. A machine gives up another cluster's
+ * files only if a voter accepts the ticket, and that other cluster no longer works. An empty machine needs no
+ * answer, since the founder may not have started yet.
  */
 export async function checkTicket(
 	ticket: Ticket,

@@ -1,6 +1,7 @@
 /**
- * The files in the user's folder that hold the terms of the link of `paxos-chat web`, and let it survive a restart. The link is derived from a
- * key that only this account can read, and from the link's terms, so changing either file only ends the link.
+ * The files in the user's folder that hold the terms of the link of `paxos-chat web`, and let it survive a
+ * restart. The link is derived from a key that only this account can read, and from the link's terms, so
+ * changing either file only ends the link.
  */
 import {rmSync} from 'node:fs';
 import {join} from 'node:path';
@@ -20,9 +21,14 @@ const termsSchema = v.object({
 	/** For how many days the link is valid, and until when in Unix milliseconds; null if it does not expire. */
 	days: v.nullable(v.number()),
 	expiresAt: v.nullable(v.number()),
-	/** The expiry by the cluster's clock, which identifies the invitation in its list; null if there is none. */
+	/**
+	 * The expiry by the cluster's clock, which identifies the invitation in its list; null if there is none.
+	 */
 	listedExpiry: v.nullable(v.number()),
-	/** The id of the cluster, if its secret was at hand. A later chat may have the same addresses, and so this folder. */
+	/**
+	 * The id of the cluster, if its secret was at hand. A later chat may have the same addresses, and so this
+	 * folder.
+	 */
 	cluster: v.nullable(v.string()),
 });
 export type LinkTerms = v.InferOutput<typeof termsSchema>;

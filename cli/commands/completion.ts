@@ -108,7 +108,10 @@ function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candid
 	return choices.map(choice => [choice, '']);
 }
 
-/** Lists the selected cluster's replica ids, or nothing if its file is unreadable: completion must not print errors. */
+/**
+ * Lists the selected cluster's replica ids, or nothing if its file is unreadable: completion must not print
+ * errors.
+ */
 function replicaIds(given: GivenFlags): Candidates {
 	const config = given.has('chat') ? chatNamed(given.get('chat')!).config : given.get('config');
 	const replicas = attempt(() => readConfig(config ?? chooseConfig().config).replicas) ?? [];

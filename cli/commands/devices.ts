@@ -66,8 +66,8 @@ export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<
 }
 
 /**
- * Returns the device with this id or, failing that, this name, since a stolen device can choose any name for its twin.
- * Throws a UserError unless there is exactly one.
+ * Returns the device with this id or, failing that, this name, since a stolen device can choose any name for
+ * its twin. Throws a UserError unless there is exactly one.
  */
 export function findDevice(linked: readonly LinkedDevice[], wanted: string): LinkedDevice {
 	const byId = linked.filter(each => each.id === wanted || shortIdOf(each) === wanted);

@@ -43,8 +43,9 @@ export function move(changes: readonly string[], flags: Flags): Promise<void> {
 }
 
 /**
- * Commits the new replica list to the log, and waits until the change has taken effect. Prints a summary, also if an
- * earlier command has made the change. Rejects with a UserError if the change is refused or times out.
+ * Commits the new replica list to the log, and waits until the change has taken effect. Prints a summary,
+ * also if an earlier command has made the change. Rejects with a UserError if the change is refused or times
+ * out.
  */
 function changeMachines(
 	idTexts: readonly string[],
@@ -78,7 +79,9 @@ function parseLeavingId(monitor: Monitor, text: string): ReplicaId {
 	return id !== undefined && hasLeft(monitor, id) ? id : parseReplicaId(monitor.cluster, 'ID', text);
 }
 
-/** `paxos-chat cancel`: resets the replica list to the current voters, which is an ordinary change in the log. */
+/**
+ * `paxos-chat cancel`: resets the replica list to the current voters, which is an ordinary change in the log.
+ */
 export function cancel(flags: Flags): Promise<void> {
 	return withWorkingCluster(flags, async (monitor, context) => {
 		const {known, leader, cluster} = monitor;
@@ -124,7 +127,9 @@ async function withWorkingCluster(
 	});
 }
 
-/** Returns the replicas in the log, or else those in cluster.json, whose addresses may work only from here. */
+/**
+ * Returns the replicas in the log, or else those in cluster.json, whose addresses may work only from here.
+ */
 const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0
 		? known.places.map(withLowerCaseHost)
@@ -231,7 +236,10 @@ function refuseLossOfMajority(
 		);
 }
 
-/** A change that is in the log. Every replica list from a later slot than `after` reflects it, or has undone it. */
+/**
+ * A change that is in the log. Every replica list from a later slot than `after` reflects it, or has undone
+ * it.
+ */
 type LoggedChange = {
 	readonly added: readonly ReplicaPlace[];
 	readonly leaving: readonly ReplicaId[];

@@ -18,13 +18,16 @@ import {
 import {readLink, removeLink, viewersName} from '../cluster/web-link.ts';
 import {log, printLine} from '../output.ts';
 
-/** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
+/**
+ * `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations.
+ */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<void> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags, {needsData: true});
 	const isViewers = includesName([viewersName], name);
 	const hasLink = isViewers && readLink(context) !== undefined;
-	// The link to a personal chat has no invitation, and that to a closed one must not return with an older backup.
+	// The link to a personal chat has no invitation, and that to a closed one must not return with an older
+	// backup.
 	if (hasLink) removeLink(context);
 	const isLinkVoid = hasLink && context.cluster.isPersonal;
 	if (isLinkVoid) printLine(`the link of ${programName} web is void`);

@@ -17,8 +17,8 @@ import {log} from '../output.ts';
 import {untilShutdown} from '../shutdown.ts';
 
 /**
- * `paxos-chat send ROOM [TEXT…]`: posts one text, in as many messages as it needs. It stops at the first one that is not
- * stored, so the chat always has a prefix of the text, and the error says how long that is.
+ * `paxos-chat send ROOM [TEXT…]`: posts one text, in as many messages as it needs. It stops at the first one
+ * that is not stored, so the chat always has a prefix of the text, and the error says how long that is.
  */
 export async function send([name = '', ...words]: readonly string[], flags: Flags): Promise<void> {
 	let parts: readonly string[] = [];
@@ -78,14 +78,14 @@ function partsOf(text: string, room: string, {code, force}: Flags): readonly str
 }
 
 /**
- * Throws a UserError for a room without messages. Its name may be misspelled, or be a nick without its @, or the first
- * word of a text whose target the shell has dropped.
+ * Throws a UserError for a room without messages. Its name may be misspelled, or be a nick without its @, or
+ * the first word of a text whose target the shell has dropped.
  */
 async function requireRoom(client: Client, room: string): Promise<void> {
 	if (room.startsWith('@') || room === mainRoom || room === loadRoom) return;
 	const listed = () => [mainRoom, ...client.store.getSnapshot().rooms.map(({name}) => name)];
-	// The list has only the most recently used rooms, but also those whose messages were dropped. It may not have
-	// arrived yet, but precedes the answer to a read.
+	// The list has only the most recently used rooms, but also those whose messages were dropped. It may not
+	// have arrived yet, but precedes the answer to a read.
 	if (listed().includes(room)) return;
 	if ((await client.read({room, limit: 1})).length > 0 || listed().includes(room)) return;
 	const nick = room.slice(1);

@@ -4,14 +4,17 @@ import {TerminalScreen} from './terminal-screen.ts';
 /** The escape sequences that move the cursor, erase, or switch to the alternate screen and back. */
 const sequences = /\u001b(?:[78Mc]|\[[\d;]{0,32}[A-HJKXdf]|\[[su]|\[\?1049[hl])/;
 const controls = new RegExp(`([\\n\\r\\u0008]|${sequences.source})`, 'g');
-/** A line such as apt's, which is drawn in a fixed row between saving and restoring the cursor, and is later erased. */
+/**
+ * A line such as apt's, which is drawn in a fixed row between saving and restoring the cursor, and is later
+ * erased.
+ */
 const statusLines = /\u001b7\u001b\[[\d;]{0,32}[Hf](?:(?!\u001b7).)*?\u001b8/g;
 const unprintable = /[\u0000-\u0008\u000a-\u001f\u007f]/g;
 
 /**
- * Returns the lines that a terminal would finally show for a program's output, without escape sequences. In a text
- * that has neither line feeds nor cursor moves, a carriage return ends a line. Throws a UserError if the cursor moves
- * leave millions of blanks.
+ * Returns the lines that a terminal would finally show for a program's output, without escape sequences. In a
+ * text that has neither line feeds nor cursor moves, a carriage return ends a line. Throws a UserError if the
+ * cursor moves leave millions of blanks.
  */
 export function shownText(output: string): string {
 	const lines = output.split(output.includes('\n') ? /\r?\n/ : '\r');
@@ -78,7 +81,10 @@ const moves: Readonly<Record<string, Move>> = {
 	f: (_, row, column) => [row - 1, column - 1],
 };
 
-/** Erases the line or the whole screen: from the cursor on in mode 0, up to it in mode 1, and all of it in mode 2. */
+/**
+ * Erases the line or the whole screen: from the cursor on in mode 0, up to it in mode 1, and all of it in
+ * mode 2.
+ */
 function erase(screen: TerminalScreen, mode: number, isWhole: boolean): void {
 	const {row, column} = screen;
 	if (mode === 0) {

@@ -13,8 +13,8 @@ const maxInputMebibytes = 8;
 const adviceOnLength = 'shorten it, as with tail -n 200';
 
 /**
- * Returns the text for `send`: the words or, without any, standard input. It is what a terminal would show, without
- * surrounding blank lines. Throws a UserError if there is no such text.
+ * Returns the text for `send`: the words or, without any, standard input. It is what a terminal would show,
+ * without surrounding blank lines. Throws a UserError if there is no such text.
  */
 export async function readText(words: readonly string[]): Promise<string> {
 	const given = words.length > 0 ? joinWords(words) : await readInput();

@@ -1,4 +1,7 @@
-/** Reads invitations and tickets from standard input, because command-line arguments are visible to other users. */
+/**
+ * Reads invitations and tickets from standard input, because command-line arguments are visible to other
+ * users.
+ */
 import {createInterface} from 'node:readline';
 import {AmbiguousTokenError, type TokenKind} from '../../source/chat/model/text/pasted-token.ts';
 import {messageOf, UsageError} from '../../source/common/errors.ts';
@@ -11,8 +14,8 @@ const inputLimits: Readonly<Record<TokenKind, number>> = {invitation: 65_536, ti
 const pauseMs = 200;
 
 /**
- * Resolves with the text around a token, or with all the input if `decode` finds none in it. Rejects with a UserError
- * if that is too long.
+ * Resolves with the text around a token, or with all the input if `decode` finds none in it. Rejects with a
+ * UserError if that is too long.
  */
 export const readTokenText = (kind: TokenKind, decode: (text: string) => unknown): Promise<string> =>
 	(process.stdin.isTTY ? readPasted : readPiped)(kind, text => {
@@ -53,9 +56,9 @@ async function readPiped(kind: TokenKind, findProblem: FindProblem): Promise<str
 }
 
 /**
- * Reads until a paste has brought a whole token; an empty line by itself declines to give a ticket. No part of a paste
- * is left to the shell, which would run it. Raw mode hides a ticket, and lifts the limit on the length of a line: 1,024
- * bytes on macOS.
+ * Reads until a paste has brought a whole token; an empty line by itself declines to give a ticket. No part
+ * of a paste is left to the shell, which would run it. Raw mode hides a ticket, and lifts the limit on the
+ * length of a line: 1,024 bytes on macOS.
  */
 async function readPasted(kind: TokenKind, findProblem: FindProblem): Promise<string> {
 	const maxInputBytes = inputLimits[kind];

@@ -30,8 +30,8 @@ const maxResults = 20;
 export type Sources = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
 
 /**
- * Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already, and says how
- * much else is unread.
+ * Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already, and
+ * says how much else is unread.
  */
 export async function printLatest(
 	sources: Sources,

@@ -5,9 +5,9 @@ import type {KeptLines} from '../../source/screen/line-mode/held-lines.ts';
 import type {LineScreenOptions} from '../../source/screen/line-mode/line-screen.ts';
 
 /**
- * Stores the lines that are not messages yet in a file of the outbox's format, which gives them its locking and its
- * handover between windows. It is never a client's outbox. Each line is an entry, and a group shares its `sinceMs`.
- * An entry is `failed` if it may be for a private conversation that was never reached.
+ * Stores the lines that are not messages yet in a file of the outbox's format, which gives them its locking
+ * and its handover between windows. It is never a client's outbox. Each line is an entry, and a group shares
+ * its `sinceMs`. An entry is `failed` if it may be for a private conversation that was never reached.
  */
 export function keptLinesIn(file: OutboxFile | undefined): LineScreenOptions['kept'] {
 	const groups = Map.groupBy(file?.entries ?? [], ({sinceMs, target}) => `${sinceMs} ${target?.room}`);

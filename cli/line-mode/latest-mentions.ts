@@ -1,4 +1,7 @@
-/** Finds the latest messages that mention the user. A device remembers their positions, and then searches only what is new. */
+/**
+ * Finds the latest messages that mention the user. A device remembers their positions, and then searches only
+ * what is new.
+ */
 import {type ReadPart, readPositions} from '../../source/chat/client/reading/log-reads.ts';
 import {
 	maxMentions,
@@ -19,7 +22,9 @@ import {joinedRooms, type UiState} from '../../source/screen/state.ts';
 /** How many of a room's latest messages are searched for replies to the user, and for their bare nick. */
 const searchedForReplies = 200;
 
-/** The outcome of a search. It holds for a user with no other nicks or rooms, who still ignores these people. */
+/**
+ * The outcome of a search. It holds for a user with no other nicks or rooms, who still ignores these people.
+ */
 export type KnownMentions = {
 	readonly nicks: readonly string[];
 	readonly rooms: readonly string[];
@@ -41,8 +46,8 @@ type Options = {
 };
 
 /**
- * Reads the latest mentions of the user, and in their rooms also `@all` and the recent replies to them. Resolves with
- * them, oldest first, and with what the next search can build on.
+ * Reads the latest mentions of the user, and in their rooms also `@all` and the recent replies to them.
+ * Resolves with them, oldest first, and with what the next search can build on.
  */
 export async function readLatestMentions({
 	read,
@@ -86,7 +91,10 @@ export async function readLatestMentions({
 	return {mentions, known: {...user, positions, after: finder.hasEnough ? positions[0]! - 1 : 0, through}};
 }
 
-/** A replica that ignores `withEdits` also ignores `any`, so it finds a message although no alternative is given. */
+/**
+ * A replica that ignores `withEdits` also ignores `any`, so it finds a message although no alternative is
+ * given.
+ */
 async function sendsEdits(read: ReadPart, through: number): Promise<boolean> {
 	const {messages} = await read({after: 0, before: through + 1, by: -1, limit: 1, any: []});
 	return messages.length === 0;

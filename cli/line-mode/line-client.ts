@@ -9,7 +9,10 @@ import {untilShutdown} from '../shutdown.ts';
 
 export const uncertainAtExit = 'exited before the message was acknowledged: it may or may not be in the chat';
 
-/** A client that follows the chat from now on, with the ways in which a program that prints lines can end early. */
+/**
+ * A client that follows the chat from now on, with the ways in which a program that prints lines can end
+ * early.
+ */
 export class LineClient {
 	readonly client: Client;
 	readonly #context: Context;
@@ -34,8 +37,8 @@ export class LineClient {
 	}
 
 	/**
-	 * Resolves with the exit code of `program`, or of a shutdown that comes first. Rejects with a UserError if the chat
-	 * turns the user away, or if no replica is reached or nothing is acknowledged within the timeout.
+	 * Resolves with the exit code of `program`, or of a shutdown that comes first. Rejects with a UserError if
+	 * the chat turns the user away, or if no replica is reached or nothing is acknowledged within the timeout.
 	 */
 	run(program: () => Promise<number>): Promise<number> {
 		return Promise.race([program(), untilShutdown(), this.#failure.promise]);

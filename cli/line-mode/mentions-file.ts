@@ -20,7 +20,9 @@ const whole = v.object({
 /** `privateAfter` is a position up to which no private message is unread, unless its author was ignored. */
 export type Searched = KnownMentions & {readonly privateAfter: number};
 
-/** Persists where line mode has found the user's mentions. It holds no texts, and its loss costs only time. */
+/**
+ * Persists where line mode has found the user's mentions. It holds no texts, and its loss costs only time.
+ */
 export class MentionsFile {
 	readonly #file: StateFile<v.InferOutput<typeof whole>>;
 

@@ -1,8 +1,8 @@
 import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {isAmendment} from '../../source/chat/model/state/amendments.ts';
-import {annotatedText, describeAmendment} from '../../source/chat/model/text/plain-text.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../source/chat/model/state/rooms.ts';
+import {annotatedText, describeAmendment} from '../../source/chat/model/text/plain-text.ts';
 import {safeNick} from '../../source/chat/model/text/safe-nick.ts';
 import {safeLine} from '../../source/common/text/safe-text.ts';
 import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
@@ -25,6 +25,9 @@ export function printMessages(messages: readonly ShownMessage[], store: ClientSt
 	);
 }
 
-/** Leaves out the messages of groups, which a program that parses these lines could take for those of one person. */
+/**
+ * Leaves out the messages of groups, which a program that parses these lines could take for those of one
+ * person.
+ */
 export const withoutGroups = (messages: readonly ShownMessage[]): readonly ShownMessage[] =>
 	messages.filter(message => !isGroup(message));

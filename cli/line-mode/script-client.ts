@@ -22,7 +22,10 @@ type ScriptOptions = Pick<
 	readonly onRenamed?: () => void;
 };
 
-/** The client behind a pipe and `--json`, which print every message that the user can read, and send one at a time. */
+/**
+ * The client behind a pipe and `--json`, which print every message that the user can read, and send one at a
+ * time.
+ */
 export class ScriptClient {
 	readonly connection: LineClient;
 	readonly session: Session;
@@ -64,8 +67,8 @@ export class ScriptClient {
 	}
 
 	/**
-	 * Connects, runs `sendInput` unless the script only reads, and waits until its messages are printed. Resolves with the
-	 * exit code, or rejects as `LineClient.run` does.
+	 * Connects, runs `sendInput` unless the script only reads, and waits until its messages are printed.
+	 * Resolves with the exit code, or rejects as `LineClient.run` does.
 	 */
 	run(sendInput: () => Promise<number>): Promise<number> {
 		const {connection} = this;

@@ -5,8 +5,9 @@ import type {Context} from '../cluster/context.ts';
 import {log} from '../output.ts';
 
 /**
- * Explains to a person at a terminal why line mode has not started. It may have to wait twice, by default without a
- * limit: to find out whose --nick that is, and for its own first connection. Each notice is printed at most once.
+ * Explains to a person at a terminal why line mode has not started. It may have to wait twice, by default
+ * without a limit: to find out whose --nick that is, and for its own first connection. Each notice is printed
+ * at most once.
  */
 export class StartupNotices {
 	readonly #isMember: boolean;

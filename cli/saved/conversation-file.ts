@@ -79,7 +79,8 @@ const savedSchema = (listOf: ListOf) =>
 			],
 			order: saved.order,
 			savedMentions: saved.mentioning,
-			// A file without conversations has only the levels that line mode has saved, so no window has counted yet.
+			// A file without conversations has only the levels that line mode has saved, so no window has counted
+			// yet.
 			countedPosition: saved.position === 0 && saved.conversations.length === 0 ? null : saved.position,
 			devices: decodeDevices(saved.devices) ?? null,
 			notifyLevels: new Map(saved.notifyLevels),
@@ -119,9 +120,9 @@ type SavedConversations = Pick<
 >;
 
 /**
- * Adds to a window's `own` conversations the drafts and history that other windows have saved. `before` is the
- * window's own list at its last save, so that nothing comes back that it has since sent, cleared or closed. If
- * both have a draft, the other window's moves to the history.
+ * Adds to a window's `own` conversations the drafts and history that other windows have saved. `before` is
+ * the window's own list at its last save, so that nothing comes back that it has since sent, cleared or
+ * closed. If both have a draft, the other window's moves to the history.
  */
 function withOtherWindows(
 	own: readonly Conversation[],
@@ -146,7 +147,9 @@ function withOtherWindows(
 	return [...merged.values()];
 }
 
-/** Merges input histories in the order in which their entries were saved, so that a full one loses its oldest. */
+/**
+ * Merges input histories in the order in which their entries were saved, so that a full one loses its oldest.
+ */
 function mergeHistories(
 	own: readonly string[],
 	before: readonly string[],
@@ -159,7 +162,10 @@ function mergeHistories(
 	return [...newestFirst].slice(0, maxHistoryEntries).reverse();
 }
 
-/** Persists the open conversations, and the user's devices, so that changes to those are reported at the next start. */
+/**
+ * Persists the open conversations, and the user's devices, so that changes to those are reported at the next
+ * start.
+ */
 export class ConversationFile {
 	readonly problem: Promise<string>;
 	readonly #file: StateFile<Content>;
@@ -180,14 +186,19 @@ export class ConversationFile {
 		this.problem = Promise.race([this.#file.problem, this.#groupFile.problem]);
 	}
 
-	/** Records the id of the connected cluster. Returns true if it has changed, which voids all saved positions. */
+	/**
+	 * Records the id of the connected cluster. Returns true if it has changed, which voids all saved positions.
+	 */
 	changeCluster(id: string): boolean {
 		const previous = this.#cluster ?? id;
 		this.#cluster = id;
 		return previous !== id;
 	}
 
-	/** Restores the correspondents. Returns the rest of the state, or undefined if the file is missing or invalid. */
+	/**
+	 * Restores the correspondents. Returns the rest of the state, or undefined if the file is missing or
+	 * invalid.
+	 */
 	read(): SavedConversations | undefined {
 		const content = withGroups(this.#file.read(), this.#groupFile.read());
 		if (!content) return undefined;

@@ -38,8 +38,9 @@ type LockedFile = OutboxFile & {readonly unlock: Unlock};
 
 /**
  * Opens a window's outbox, which takes over the messages of all closed windows if it `adopts`. It is a file
- * `N.json` in `directory`, guarded by `N.lock`, which also covers a stored `N.groups.json`. Problems go to `onProblem`, and if the directory is unusable,
- * the result is undefined. Rejects with a TooNewError if a newer release has left a file there.
+ * `N.json` in `directory`, guarded by `N.lock`, which also covers a stored `N.groups.json`. Problems go to
+ * `onProblem`, and if the directory is unusable, the result is undefined. Rejects with a TooNewError if a
+ * newer release has left a file there.
  */
 export async function openOutbox(
 	directory: string,

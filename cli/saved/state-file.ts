@@ -14,8 +14,8 @@ type Schemas<Content> = {
 };
 
 /**
- * A JSON file that a screen can do without. It is overwritten only if it was understood, or a copy is kept. Only the
- * constructor throws, and only the first problem is reported.
+ * A JSON file that a screen can do without. It is overwritten only if it was understood, or a copy is kept.
+ * Only the constructor throws, and only the first problem is reported.
  */
 export class StateFile<Content> {
 	readonly #path: string;

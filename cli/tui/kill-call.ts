@@ -1,6 +1,6 @@
 /**
- * Kills all processes of one call of a notifier. They cannot be killed as a group, because Node gives a child its own
- * group only together with its own session, which has no terminal.
+ * Kills all processes of one call of a notifier. They cannot be killed as a group, because Node gives a child
+ * its own group only together with its own session, which has no terminal.
  */
 import {execFileSync} from 'node:child_process';
 import {type ListedProcess, processesSince} from '../../source/common/platform.ts';

@@ -7,11 +7,16 @@ import {callVariable, killCall} from './kill-call.ts';
 import {expandHome} from './side-actions.ts';
 
 const minIntervalMs = 1000;
-/** A program that runs for longer is killed with all that it has started, so that processes cannot pile up. */
+/**
+ * A program that runs for longer is killed with all that it has started, so that processes cannot pile up.
+ */
 const timeoutMs = 30_000;
 
 type Message = NotifiedMessage & {readonly position?: number};
-/** Returns the current text of a message: empty if it was deleted or redacted, and undefined if it is not loaded. */
+/**
+ * Returns the current text of a message: empty if it was deleted or redacted, and undefined if it is not
+ * loaded.
+ */
 type TextAt = (position: number) => string | undefined;
 
 /** Runs the program that `/set notifier` names, at most once a second. */
@@ -31,7 +36,10 @@ export class NotifierRunner {
 		this.#run = run;
 	}
 
-	/** Announces a message. Of those that arrive during the pause after a run, the last is announced when it ends. */
+	/**
+	 * Announces a message. Of those that arrive during the pause after a run, the last is announced when it
+	 * ends.
+	 */
 	notify(program: string, message: Message): void {
 		this.#waiting = {program, message};
 		if (this.#timer === undefined) this.#runWaiting();
@@ -61,8 +69,8 @@ export class NotifierRunner {
 }
 
 /**
- * Runs a command without a shell. The sentence is its last argument, and the text goes to its standard input, where
- * other users of the machine cannot see it. Resolves with what went wrong, or with undefined.
+ * Runs a command without a shell. The sentence is its last argument, and the text goes to its standard input,
+ * where other users of the machine cannot see it. Resolves with what went wrong, or with undefined.
  */
 export function runNotifier(
 	[program = '', ...args]: readonly string[],

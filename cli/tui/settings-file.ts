@@ -34,7 +34,9 @@ export class SettingsFile {
 		return v.parse(known, this.#load());
 	}
 
-	/** Returns all valid entries. They replace a damaged file, which would otherwise be reported at every start. */
+	/**
+	 * Returns all valid entries. They replace a damaged file, which would otherwise be reported at every start.
+	 */
 	#load(): object {
 		const saved = this.#file.read() ?? {};
 		if (this.#file.isDamaged) this.#file.write(saved);

@@ -58,7 +58,9 @@ export class StorageError extends UserError {
 	}
 }
 
-/** Intact data that only a newer release can read. It must be left as it is, and never be taken for damage. */
+/**
+ * Intact data that only a newer release can read. It must be left as it is, and never be taken for damage.
+ */
 export class TooNewError extends UsageError {
 	constructor(problem: string) {
 		super(problem, {advice: 'the data is too new, not damaged: update paxos-chat, and try again'});
@@ -72,8 +74,8 @@ export const storageLostError = (problem: string): StorageError => new StorageEr
 const quotaErrnos: ReadonlySet<unknown> = new Set([-122, -69]);
 
 /**
- * Returns a copy of the system's error for a used-up quota, with a code and a message: Node only calls it unknown.
- * Returns any other value unchanged.
+ * Returns a copy of the system's error for a used-up quota, with a code and a message: Node only calls it
+ * unknown. Returns any other value unchanged.
  */
 export function withQuotaNamed(error: unknown): unknown {
 	const details: NodeJS.ErrnoException = Object(error);

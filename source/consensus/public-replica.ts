@@ -35,8 +35,8 @@ export class PublicReplica<Command> {
 	}
 
 	/**
-	 * Handles one input and returns the effects that the caller must carry out. Throws an `InvariantError` if an
-	 * invariant is violated, after which the replica must not be used.
+	 * Handles one input and returns the effects that the caller must carry out. Throws an `InvariantError` if
+	 * an invariant is violated, after which the replica must not be used.
 	 */
 	step(input: Input<Command>): Output<Command> {
 		return this.#replica.step(input);

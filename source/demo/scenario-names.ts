@@ -7,8 +7,8 @@ export type ScenarioSummary = {
 };
 
 /**
- * All `paxos-chat demo` scenarios, in order. The first six cover the assignment's cases and its bonus. They are
- * described here because the scenario modules are slow to load.
+ * All `paxos-chat demo` scenarios, in order. The first six cover the assignment's cases and its bonus. They
+ * are described here because the scenario modules are slow to load.
  */
 const summaries = {
 	'normal-operation': {

@@ -107,8 +107,8 @@ const parseTimestamp = (text: string): number =>
 	Date.parse(/^timestamp=(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)$/.exec(text)?.[1] ?? '');
 
 /**
- * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. A time stands
- * for the room's first message that is not older.
+ * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. A time
+ * stands for the room's first message that is not older.
  */
 async function findReference(
 	{read, last}: Log,
@@ -147,9 +147,9 @@ async function* readMessages(
 }
 
 /**
- * Formats messages until a page is full, and returns its lines, oldest first. A page may begin and end in the middle
- * of a message. With `isByTime`, it includes the further lines that share the timestamp at which it ends, because a
- * client that asks for the next page by that timestamp would never get them.
+ * Formats messages until a page is full, and returns its lines, oldest first. A page may begin and end in the
+ * middle of a message. With `isByTime`, it includes the further lines that share the timestamp at which it
+ * ends, because a client that asks for the next page by that timestamp would never get them.
  */
 async function selectLines(
 	messages: AsyncIterable<ChatMessage>,
@@ -174,7 +174,10 @@ async function selectLines(
 	return inDirection(lines.slice(0, maxLines), by);
 }
 
-/** Resolves with the names of the person's queries, the most recent first, or with none if the log cannot be read. */
+/**
+ * Resolves with the names of the person's queries, the most recent first, or with none if the log cannot be
+ * read.
+ */
 export async function listQueries(log: Log, delivery: Delivery): Promise<readonly string[]> {
 	try {
 		const times = await findLatestTimes(log, [], delivery);
@@ -185,7 +188,10 @@ export async function listQueries(log: Log, delivery: Delivery): Promise<readonl
 	}
 }
 
-/** Returns the time of the latest message in each of these rooms, and in each of the person's private conversations. */
+/**
+ * Returns the time of the latest message in each of these rooms, and in each of the person's private
+ * conversations.
+ */
 async function findLatestTimes(
 	{read, last}: Log,
 	rooms: Iterable<string>,

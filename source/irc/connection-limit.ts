@@ -9,9 +9,9 @@ type Login = {readonly connection: IrcConnection; readonly speaker: Speaker};
 /**
  * Enforces the limit on a person's connections, and returns false if `arriving` has to wait.
  *
- * At the limit, the key with the most connections loses its oldest, so that a stolen device cannot displace the
- * person's other devices. While one of a key's connections is writing, that key gains none and loses none: a script
- * must learn the results of its lines, and must not displace a client that is in use.
+ * At the limit, the key with the most connections loses its oldest, so that a stolen device cannot displace
+ * the person's other devices. While one of a key's connections is writing, that key gains none and loses
+ * none: a script must learn the results of its lines, and must not displace a client that is in use.
  */
 export function makeRoomFor(arriving: Login, deliveries: ReadonlyMap<IrcConnection, Delivery>): boolean {
 	const logins = Array.from(deliveries, ([connection, {speaker}]) => ({connection, speaker}));

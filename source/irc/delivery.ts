@@ -112,8 +112,8 @@ export class Delivery {
 	 */
 	readonly #loginPosition: number;
 	/**
-	 * `waiting` lasts until the client has been told its nick. Once `closed`, the device's progress is no longer this
-	 * delivery's to change, although the connection may still have lines to handle.
+	 * `waiting` lasts until the client has been told its nick. Once `closed`, the device's progress is no
+	 * longer this delivery's to change, although the connection may still have lines to handle.
 	 */
 	#state: 'waiting' | 'delivering' | 'closed';
 	#batchCount = 0;
@@ -226,7 +226,8 @@ export class Delivery {
 	async begin(room: string): Promise<void> {
 		if (this.#state === 'closed') return;
 		const progress = this.device.rooms.get(room);
-		// A new device without history marks may be a script, whose output is no place for earlier private messages.
+		// A new device without history marks may be a script, whose output is no place for earlier private
+		// messages.
 		if (this.#fetchesHistory || (room === privately && !progress && !this.#canMarkHistory)) {
 			this.#goLive(room);
 			return;
@@ -447,8 +448,8 @@ export class Delivery {
 	}
 
 	/**
-	 * Starts a CHATHISTORY reply for a room's canonical name, or for a query in any spelling. `linesOf` formats a message,
-	 * and `send` sends the selected lines in a batch, which names its target canonically.
+	 * Starts a CHATHISTORY reply for a room's canonical name, or for a query in any spelling. `linesOf` formats
+	 * a message, and `send` sends the selected lines in a batch, which names its target canonically.
 	 */
 	beginHistory(target: string) {
 		const {enclose, id} = this.#newBatch();
@@ -521,8 +522,8 @@ export class Delivery {
 	}
 
 	/**
-	 * Whether a message belongs to this person's query with `target`, a nick or a pseudo-nick, or to any of their
-	 * queries if it is null.
+	 * Whether a message belongs to this person's query with `target`, a nick or a pseudo-nick, or to any of
+	 * their queries if it is null.
 	 */
 	isWith(target: string | null, message: ChatMessage): boolean {
 		if (!this.#isWanted(privately, message)) return false;
@@ -539,7 +540,9 @@ export class Delivery {
 		return target.includes('?') ? {room: privately} : filterOfConversation(`@${nicks.join()}`, renames);
 	}
 
-	/** Returns the buffer in which a client displays a message: the room, or the query with the other readers. */
+	/**
+	 * Returns the buffer in which a client displays a message: the room, or the query with the other readers.
+	 */
 	bufferOf(message: ChatMessage): string {
 		if (!isPrivate(message)) return roomOf(message);
 		const author = this.#host.renames.authorOf(message);
@@ -548,7 +551,9 @@ export class Delivery {
 		return pseudoNickOf([author, ...this.#host.recipientsOf(message)].toSpliced(own, 1).map(safeNick));
 	}
 
-	/** Addresses a message. A private one gets current nicks, so that the client files it in the right query. */
+	/**
+	 * Addresses a message. A private one gets current nicks, so that the client files it in the right query.
+	 */
 	#envelopeOf(message: ChatMessage): Envelope {
 		if (!isPrivate(message)) return roomEnvelopeOf(message);
 		const [nick, query] = [safeNick(this.#connection.nick!), this.bufferOf(message)];

@@ -80,7 +80,10 @@ const laterFields = v.object({
 	warningSince: v.optional(count),
 	queries: v.optional(v.array(v.tuple([v.string(), v.string()]))),
 });
-/** A device's record in the devices file: its key, rooms, clients, the text of its warning if any, and later fields. */
+/**
+ * A device's record in the devices file: its key, rooms, clients, the text of its warning if any, and later
+ * fields.
+ */
 const deviceLine = v.tuple([
 	v.string(),
 	v.array(v.union([roomRow, olderRoomRow])),
@@ -139,7 +142,9 @@ export class Devices {
 		return device;
 	}
 
-	/** Whether several devices have this name, so that a reconnecting client could be matched to the wrong one. */
+	/**
+	 * Whether several devices have this name, so that a reconnecting client could be matched to the wrong one.
+	 */
 	isAmbiguous(name: string): boolean {
 		return this.#named(name).length > 1;
 	}
@@ -153,8 +158,8 @@ export class Devices {
 	}
 
 	/**
-	 * Loads the file, and keeps as much progress as is valid in this chat. Rejects if the file or the chat cannot be
-	 * read, in which case nothing has changed and the call can be repeated.
+	 * Loads the file, and keeps as much progress as is valid in this chat. Rejects if the file or the chat
+	 * cannot be read, in which case nothing has changed and the call can be repeated.
 	 */
 	async load(chat: CurrentChat): Promise<void> {
 		const lines = new Map<string, DeviceLine>();
@@ -187,7 +192,10 @@ export class Devices {
 		this.#cluster = chat.cluster;
 	}
 
-	/** Saves a copy of a damaged file. Without one, the file is left as it is, so that logins need not wait for a disk. */
+	/**
+	 * Saves a copy of a damaged file. Without one, the file is left as it is, so that logins need not wait for
+	 * a disk.
+	 */
 	#keepAside(file: DevicesFile): void {
 		const problem = `${file.path} is damaged, so devices may get some messages again`;
 		try {

@@ -47,7 +47,9 @@ export class History {
 		return messages.slice(messages.findLastIndex(({position}) => position <= after) + 1);
 	}
 
-	/** Returns the latest mentions of a nick that were written or edited after a position, and satisfy `passes`. */
+	/**
+	 * Returns the latest mentions of a nick that were written or edited after a position, and satisfy `passes`.
+	 */
 	async mentions(
 		nicks: readonly string[],
 		after: number,

@@ -3,7 +3,8 @@ import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 /**
  * Identifies one of the IRC lines into which a chat message is split. The msgids of a three-line message at
  * position 12 are `12-1`, `12-2` and `12`, so "after msgid 12" always means after the whole message. Each
- * ends with the id of the `LoggedFounding` that the message was written under, if that has one, as in `12.9f86d081884c7d65`.
+ * ends with the id of the `LoggedFounding` that the message was written under, if that has one, as in
+ * `12.9f86d081884c7d65`.
  */
 export type LineId = {
 	readonly position: number;
@@ -28,8 +29,9 @@ export function formatMsgid({position, line}: LineId, foundings: readonly Logged
 }
 
 /**
- * The inverse of `formatMsgid`; undefined if the text is malformed. A line that this chat has lost in a restore counts
- * as lying right after the last message that was kept. One of an unknown founding lies before all messages.
+ * The inverse of `formatMsgid`; undefined if the text is malformed. A line that this chat has lost in a
+ * restore counts as lying right after the last message that was kept. One of an unknown founding lies before
+ * all messages.
  */
 export function parseMsgid(text: string, foundings: readonly LoggedFounding[]): LineId | undefined {
 	const [, digits, line = lastLine, id] = /^(\d{1,20})(?:-(\d{1,9}))?(?:\.([0-9a-f]{16}))?$/.exec(text) ?? [];

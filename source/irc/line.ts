@@ -27,7 +27,10 @@ export const ircText = (text: string): string => safeLine(text, {keepsJoiners: t
 /** Maximum line length in bytes, including CRLF but excluding tags. */
 export const maxLineBytes = 512;
 
-/** Completes a line without tags, whatever it quotes: replaces control characters, cuts it to fit, and adds CRLF. */
+/**
+ * Completes a line without tags, whatever it quotes: replaces control characters, cuts it to fit, and adds
+ * CRLF.
+ */
 export const formatLine = (line: string): string =>
 	`${splitText(line.replace(/\p{Cc}/gu, '?'), maxLineBytes - 2)[0]}\r\n`;
 

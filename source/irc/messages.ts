@@ -1,10 +1,10 @@
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import {isAmendment} from '../chat/model/state/amendments.ts';
-import {annotatedText, describeAmendment} from '../chat/model/text/plain-text.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 import {groupKey, isGroup, maxPeople} from '../chat/model/state/group-names.ts';
 import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
+import {annotatedText, describeAmendment} from '../chat/model/text/plain-text.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {excerptOf, ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
@@ -30,15 +30,18 @@ export const serverName = 'paxos.chat';
 export const maskUser = 'chat';
 
 /**
- * Returns a nick's host. Clients and bots recognise people by their hosts, so no two nicks share one. It has no dot,
- * because bots would widen it to a domain. The nick is not normalised, which could give it spaces.
+ * Returns a nick's host. Clients and bots recognise people by their hosts, so no two nicks share one. It has
+ * no dot, because bots would widen it to a domain. The nick is not normalised, which could give it spaces.
  */
 export const hostOf = (nick: string): string => `paxos/${nick}`;
 
 /** Returns a nick's `nick!user@host` prefix (RFC 2812, section 2.3.1), such as `ann!chat@paxos/ann`. */
 export const maskOf = (nick: string): string => `${nick}!${maskUser}@${hostOf(nick)}`;
 
-/** Returns a pseudo-nick's mask. No two groups share a host, because irssi would take one for the other renamed. */
+/**
+ * Returns a pseudo-nick's mask. No two groups share a host, because irssi would take one for the other
+ * renamed.
+ */
 export const groupMaskOf = (pseudoNick: string, key: string): string =>
 	`${pseudoNick}!${maskUser}@group/${key}`;
 
@@ -58,7 +61,9 @@ export const roomEnvelopeOf = (message: ChatMessage): Envelope => ({
 	to: ircText(roomOf(message)),
 });
 
-/** Returns the envelope in which the client `to` gets a message of a group. `author` is omitted for its own. */
+/**
+ * Returns the envelope in which the client `to` gets a message of a group. `author` is omitted for its own.
+ */
 export function groupEnvelopeOf(key: string, pseudoNick: string, to: string, author?: string): Envelope {
 	if (!fitsQuery(pseudoNick)) {
 		const heading = `[${excerptOf(pseudoNick, reservedPseudoNickBytes)}] `;
@@ -152,8 +157,8 @@ const actionOf = (nick: string): string => `* ${nick} `;
 
 /**
  * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick. Nicks change
- * over time, but the points where a text is split must not, because msgids refer to them. For the same reason, a
- * new form of the mask must keep its length.
+ * over time, but the points where a text is split must not, because msgids refer to them. For the same
+ * reason, a new form of the mask must keep its length.
  */
 const reservedNickBytes = 16;
 const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
@@ -163,8 +168,8 @@ const reservedGroupBytes =
 	groupMaskOf('', groupKey([])).length + reservedPseudoNickBytes + 2 * reservedNickBytes + '<> '.length;
 
 /**
- * Splits a message into PRIVMSG or NOTICE commands. If `label` or the envelope's author is given, it prefixes each
- * line, and `/me` actions are sent as plain text.
+ * Splits a message into PRIVMSG or NOTICE commands. If `label` or the envelope's author is given, it prefixes
+ * each line, and `/me` actions are sent as plain text.
  */
 function toTextCommands(message: ChatMessage, envelope: Envelope, label = ''): readonly string[] {
 	const {author, heading, mask, to} = envelope;

@@ -125,7 +125,9 @@ export class Pings {
 		return first === undefined ? 0 : performance.now() - first.at;
 	}
 
-	/** Number of messages to replay before awaiting `ready`, which bounds how many are in doubt after a failure. */
+	/**
+	 * Number of messages to replay before awaiting `ready`, which bounds how many are in doubt after a failure.
+	 */
 	get maxUnconfirmed(): number {
 		return this.#isQuick ? unconfirmedMessages : Number.POSITIVE_INFINITY;
 	}

@@ -11,9 +11,9 @@ export const progressStates = ['live', 'paused', 'stalled', 'closed', 'lost'] as
 type ProgressState = (typeof progressStates)[number];
 
 /**
- * How far one room, or the private messages, have been delivered to a device. Messages in (`confirmed`, `sent`] may
- * or may not have arrived. The parameter `end` is always the position of the gateway's latest message. The design
- * follows `tracker.Progress` in etcd's Raft library.
+ * How far one room, or the private messages, have been delivered to a device. Messages in (`confirmed`,
+ * `sent`] may or may not have arrived. The parameter `end` is always the position of the gateway's latest
+ * message. The design follows `tracker.Progress` in etcd's Raft library.
  */
 export class Progress {
 	#state: ProgressState;
@@ -41,8 +41,8 @@ export class Progress {
 	}
 
 	/**
-	 * Whether the current connection has taken over. A replay does so only with its first message, so that cancelling
-	 * it earlier does not lose the notice about the unconfirmed ones.
+	 * Whether the current connection has taken over. A replay does so only with its first message, so that
+	 * cancelling it earlier does not lose the notice about the unconfirmed ones.
 	 */
 	get isActive(): boolean {
 		return this.#state !== 'closed' && this.#state !== 'lost';
@@ -91,7 +91,9 @@ export class Progress {
 		this.#become('lost', this.sentThrough(end));
 	}
 
-	/** Has the messages after the position `common` resent, because a restored chat may have other ones there. */
+	/**
+	 * Has the messages after the position `common` resent, because a restored chat may have other ones there.
+	 */
 	limitTo(common: number, end: number): void {
 		if (this.#sent <= common) return;
 		this.#confirmed = Math.min(this.#confirmed, common);

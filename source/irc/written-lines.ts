@@ -2,8 +2,8 @@ import {addWarning, type Device, type LossWarning} from './devices.ts';
 import type {IrcConnection} from './irc-connection.ts';
 
 /**
- * Accounts for the lines that a device writes on one connection, which they may outlast. If any may be lost, the
- * device keeps a warning until one of its connections acknowledges it.
+ * Accounts for the lines that a device writes on one connection, which they may outlast. If any may be lost,
+ * the device keeps a warning until one of its connections acknowledges it.
  */
 export class WrittenLines {
 	readonly #connection: IrcConnection;

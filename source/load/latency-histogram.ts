@@ -10,7 +10,9 @@ export class LatencyHistogram {
 		this.#histogram.record(Math.max(1, Math.round(ms * microsecondsPerMs)));
 	}
 
-	/** Returns the nearest-rank quantile for `share` (0 to 1) in milliseconds, or null if nothing was recorded. */
+	/**
+	 * Returns the nearest-rank quantile for `share` (0 to 1) in milliseconds, or null if nothing was recorded.
+	 */
 	quantile(share: number): number | null {
 		const {count} = this.#histogram;
 		if (count === 0) return null;

@@ -17,7 +17,10 @@ const operationSchema = v.strictObject({
 	text: v.string(),
 	/** Submission time in milliseconds on the machine's monotonic clock, which all its processes share. */
 	start: v.pipe(v.number(), v.finite()),
-	/** Acknowledgement time. Null unless the status is `ok`: an unacknowledged operation may take effect at any time. */
+	/**
+	 * Acknowledgement time. Null unless the status is `ok`: an unacknowledged operation may take effect at any
+	 * time.
+	 */
 	end: v.nullable(v.pipe(v.number(), v.finite())),
 	position: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 	slot: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),

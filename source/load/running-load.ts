@@ -56,7 +56,10 @@ export type LoadReport = {
 	/** Time from the start of the load to the last acknowledgement. */
 	readonly seconds: number;
 	readonly throughput: number;
-	/** The time from submission to acknowledgement. For a session's first message, it includes opening the session. */
+	/**
+	 * The time from submission to acknowledgement. For a session's first message, it includes opening the
+	 * session.
+	 */
 	readonly latencyMs: Readonly<Record<Exclude<keyof Latency, 'counts'>, number | null>>;
 	/** The number of view changes since the first acknowledgement. */
 	readonly viewChanges: number;
@@ -185,7 +188,10 @@ export class RunningLoad {
 		return client.session(this.#options.nick, {claimsName: false});
 	}
 
-	/** Returns a text that the session has not sent before, so that the history checker can match it against the log. */
+	/**
+	 * Returns a text that the session has not sent before, so that the history checker can match it against the
+	 * log.
+	 */
 	#nextText({id, progress}: Session): string {
 		const {messageBytes} = this.#options;
 		if (messageBytes === undefined) return `client ${id.slice(0, 6)}, message ${progress.sequence + 1}`;

@@ -9,6 +9,8 @@ export type NodeEnvironment = Environment & {
 	readonly key: Buffer;
 	/** See `ReplicaSetup.sleptMs`. */
 	readonly sleptMs?: () => number;
-	/** Called once the node is done with the application's state: before `stop` settles, and before `onStop`. */
+	/**
+	 * Called once the node is done with the application's state: before `stop` settles, and before `onStop`.
+	 */
 	readonly onClosed?: () => void;
 };

@@ -26,7 +26,10 @@ const storageCodes: Partial<Record<StorageErrorKind, NodeErrorCode>> = {
 export const refusal = (code: NodeErrorCode, message: string, options?: ErrorOptions): NodeError =>
 	new NodeError(code, 'not applied', message, options);
 
-/** Converts any thrown value to an error. Storage problems get a code, and advice that refers to `NodeOptions`. */
+/**
+ * Converts any thrown value to an error. Storage problems get a code, and advice that refers to
+ * `NodeOptions`.
+ */
 export function toNodeError(error: unknown): Error {
 	if (!(error instanceof UserError)) return toError(error);
 	if (!(error instanceof StorageError)) return refusal('DIRECTORY_UNUSABLE', error.message, {cause: error});

@@ -24,7 +24,9 @@ import type {Outcome} from './state/outcome.ts';
 
 const defaultSnapshotBytes = 16_777_216;
 
-/** The minimum backoff after a failed snapshot. The backoff is also at least ten times the attempt's duration. */
+/**
+ * The minimum backoff after a failed snapshot. The backoff is also at least ten times the attempt's duration.
+ */
 const snapshotRetryMs = 10_000;
 
 /** A snapshot that blocks the process for longer than this is logged. */
@@ -221,7 +223,9 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		}
 	}
 
-	/** Captures the state before an upgrade. A failure is only logged, because the upgrade may be the repair. */
+	/**
+	 * Captures the state before an upgrade. A failure is only logged, because the upgrade may be the repair.
+	 */
 	#backUp(version: number): void {
 		try {
 			this.#upgradeBackup = {version, snapshot: this.takeSnapshot()};

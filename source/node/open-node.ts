@@ -101,7 +101,10 @@ async function loadOrCreateIdentity(
 	return {identity, isNew: true, seeds: members};
 }
 
-/** Rejects if a running cluster has a member at this node's address, so that founding would create a second one. */
+/**
+ * Rejects if a running cluster has a member at this node's address, so that founding would create a second
+ * one.
+ */
 async function assertNoCluster(
 	{address, directory, signal}: Application,
 	{joinChannel}: NodeEnvironment,

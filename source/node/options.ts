@@ -11,8 +11,8 @@ export type ApplyContext = {
 	/** The position in the log. It never decreases within a generation, but several commands may share it. */
 	readonly slot: number;
 	/**
-	 * The leader's clock in Unix milliseconds, or the median of the members' clocks if the leader's is more than
-	 * ten seconds off. It may go back, for example when the leader changes.
+	 * The leader's clock in Unix milliseconds, or the median of the members' clocks if the leader's is more
+	 * than ten seconds off. It may go back, for example when the leader changes.
 	 */
 	readonly time: number;
 	/** 0 in a new cluster. `recoverCluster` raises it to the time of the recovery, in Unix milliseconds. */
@@ -38,7 +38,9 @@ export type AppliedEvent<Command, Result> =
 			))
 	/** The version has been raised from `from` to `version`, and `upgrade` may have changed the state. */
 	| (ApplyContext & {readonly type: 'upgrade'; readonly from: number; readonly isReplayed: boolean})
-	/** A snapshot has replaced the state. The commands up to `slot` that were not reported yet never will be. */
+	/**
+	 * A snapshot has replaced the state. The commands up to `slot` that were not reported yet never will be.
+	 */
 	| {readonly type: 'snapshot'; readonly slot: number};
 
 /**
@@ -47,8 +49,8 @@ export type AppliedEvent<Command, Result> =
  * `__proto__` and more than 500 levels of nesting, as in a linked list, are rejected. Non-enumerable
  * properties, extra array properties and `lastIndex` are dropped, and binary views no longer share memory.
  *
- * A property that resembles an unset option, such as `ssl` or `secert`, is refused. Other properties are yours
- * to use.
+ * A property that resembles an unset option, such as `ssl` or `secert`, is refused. Other properties are
+ * yours to use.
  */
 export type NodeOptions<Command, Result, State> = {
 	/**
@@ -173,14 +175,16 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly signal?: AbortSignal;
 	/**
-	 * Receives log lines for the operator. The node waits while it runs, and a write to a paused terminal blocks.
+	 * Receives log lines for the operator. The node waits while it runs, and a write to a paused terminal
+	 * blocks.
 	 * @default `process.emitWarning`, which prints to stderr
 	 */
 	readonly log?: (line: string) => void;
 	/**
-	 * Called, in log order, after each command, upgrade or `restore` on this node. It is the place for side effects:
-	 * it runs in a later turn of the event loop and only once `startNode` has resolved, gets copies, and may
-	 * call the node. The state may already be further ahead. An exception or a rejection is only logged.
+	 * Called, in log order, after each command, upgrade or `restore` on this node. It is the place for side
+	 * effects: it runs in a later turn of the event loop and only once `startNode` has resolved, gets copies,
+	 * and may call the node. The state may already be further ahead. An exception or a rejection is only
+	 * logged.
 	 */
 	onApplied?(event: NoInfer<AppliedEvent<Command, Result>>): unknown;
 	/**
@@ -231,8 +235,8 @@ const optionNames = Object.keys({
 } satisfies Record<keyof NodeOptions<never, unknown, never>, true>);
 
 /**
- * Throws a TypeError for a property that resembles an option which is not set. Other properties are allowed, because
- * the options may be the application's own object, with fields such as `kind` or `queue`.
+ * Throws a TypeError for a property that resembles an option which is not set. Other properties are allowed,
+ * because the options may be the application's own object, with fields such as `kind` or `queue`.
  */
 function refuseMisspellings(options: object, names: readonly string[]): void {
 	const unset = names.filter(name => !(name in options));
@@ -252,7 +256,8 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 	const {found, join, secret, tls} = options;
 	refuseMisspellings(options, optionNames);
 	checkPath('directory', options.directory);
-	// A promise would become the secret `[object Promise]`, and the string 'false' would found a second cluster.
+	// A promise would become the secret `[object Promise]`, and the string 'false' would found a second
+	// cluster.
 	if (secret !== undefined && typeof secret !== 'string')
 		throw new TypeError("`secret` must be a string: await a promise, and read a file as 'utf8'");
 	if (secret !== undefined && secret.length < minSecretLength)

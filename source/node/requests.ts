@@ -125,7 +125,10 @@ export function decodeJoin(data: unknown): Join | undefined {
 		: undefined;
 }
 
-/** Whether an address is printable and no longer than a domain name with a port. socket.io throws on a huge one. */
+/**
+ * Whether an address is printable and no longer than a domain name with a port. socket.io throws on a huge
+ * one.
+ */
 export const isDialable = (address: unknown): address is string =>
 	isAddress(address) && /^\P{Cc}{1,259}$/u.test(address);
 

@@ -196,7 +196,9 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#replica.peers.introduce(members.map(peerAddressOf));
 	}
 
-	/** Completes start-up: later failures are reported to `onStop`. Rejects if the replica has already failed. */
+	/**
+	 * Completes start-up: later failures are reported to `onStop`. Rejects if the replica has already failed.
+	 */
 	async activate(): Promise<void> {
 		if (this.#replica.isStopped) throw await this.#replica.failure;
 		void this.#replica.failure.then(error => this.#onFailure(error));
@@ -324,7 +326,10 @@ export class RunningNode implements Node<unknown, unknown> {
 		return this.#state.members.some(({id, isLeaving}) => isLeaving && id === this.#parts.identity.id);
 	}
 
-	/** Whether a request can succeed: this node hears from a majority, or from a leader that it does not suspect. */
+	/**
+	 * Whether a request can succeed: this node hears from a majority, or from a leader that it does not
+	 * suspect.
+	 */
 	get #reachesCluster(): boolean {
 		const {core, voters} = this.#replica;
 		const followsLeader = core.leader !== null && core.leader !== core.options.id;

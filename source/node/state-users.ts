@@ -1,7 +1,7 @@
 /**
  * Keeps the nodes and recoveries of one process from overwriting each other's state. The library reaches that
- * state only through the application's functions, and cannot tell which of them share it. A recovery therefore
- * needs the process to itself, and two nodes conflict only if they evidently have the same state.
+ * state only through the application's functions, and cannot tell which of them share it. A recovery
+ * therefore needs the process to itself, and two nodes conflict only if they evidently have the same state.
  */
 
 import {realpathSync} from 'node:fs';

@@ -15,23 +15,25 @@
  * These are `not applied` if the command never left the node, and otherwise `unknown`:
  * - `ABORTED`: the signal aborted. Its reason is the error's `cause`.
  * - `STOPPED`: the node was stopped, or has failed.
- * - `REMOVED`: the node was removed from the cluster. It then also stops, and refuses to start, with this code.
+ * - `REMOVED`: the node was removed from the cluster. It then also stops, and refuses to start, with this
+ *   code.
  *
  * These are `applied`:
  * - `COMMAND_FAILED`: `apply` threw, or the cluster refused to remove a member; see `CommandError`.
  * - `RESULT_LOST`: the result cannot be serialized, or was not retained. About 4 MiB of results are retained
  *   for a node that catches up by snapshot; for retries, see `SubmitOptions.id`.
  *
- * The others come from `startNode`, `recoverCluster` and `onStop`. System errors keep their own codes, such as
- * `EADDRINUSE`.
+ * The others come from `startNode`, `recoverCluster` and `onStop`. System errors keep their own codes, such
+ * as `EADDRINUSE`.
  * - `DIRECTORY_IN_USE`: another node or recovery holds the directory.
  * - `DIRECTORY_UNUSABLE`: the directory's disk or permissions are unsuitable.
  * - `STORAGE_LOST`: the storage is damaged or outdated.
  * - `DIVERGED`: the node has other results than the majority.
  * - `OTHER_CLUSTER`: the addresses lead to another cluster.
  * - `MISCONFIGURED`: an option such as `secret`, `tls` or `address` does not fit, or the state is in use.
- * - `INCOMPATIBLE_CODE`: the code does not fit the log; see `NodeOptions.version`. A node also stops with this
- *   code if a snapshot holds a value that its version of Node lacks, such as a `Float16Array` on Node 22.
+ * - `INCOMPATIBLE_CODE`: the code does not fit the log; see `NodeOptions.version`. A node also stops with
+ *   this code if a snapshot holds a value that its version of Node lacks, such as a `Float16Array` on
+ *   Node 22.
  * - `UPGRADE_FAILED`: `upgrade` threw the error's `cause`.
  */
 export type NodeErrorCode =

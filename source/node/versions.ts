@@ -3,8 +3,8 @@ import type {Slot} from '../consensus/index.ts';
 import {refusal} from './node-errors.ts';
 
 /**
- * The version of the wire protocol, which is independent of the application's `version`. Nodes of protocol 1 are
- * refused, because they would compute other results from the same log.
+ * The version of the wire protocol, which is independent of the application's `version`. Nodes of protocol 1
+ * are refused, because they would compute other results from the same log.
  */
 export const nodeProtocolVersion = 2;
 

@@ -35,8 +35,8 @@ export const readBundledFile = (name: BundledFile): string =>
 	isExecutable ? sea.getAsset(name, 'utf8') : readFileSync(inPackage(name), 'utf8');
 
 /**
- * Returns the path of the built-in configuration. In the executable it names no real file: `readConfig` recognizes it,
- * so that the program runs without a writable home directory.
+ * Returns the path of the built-in configuration. In the executable it names no real file: `readConfig`
+ * recognizes it, so that the program runs without a writable home directory.
  */
 export const builtInConfigPath = (): string =>
 	isExecutable ? join(process.execPath, 'cluster.json') : inPackage('cluster.json');
@@ -69,7 +69,10 @@ export function ownCommand(
 	return [process.execPath, [...(limitsHeap ? heapFlags : []), script ?? entryPoint(), ...args]];
 }
 
-/** Replaces this process with one that has `heapFlags`, which V8 reads only at startup. Returns if it has them, or cannot. */
+/**
+ * Replaces this process with one that has `heapFlags`, which V8 reads only at startup. Returns if it has
+ * them, or cannot.
+ */
 export function restartWithHeapFlags(): void {
 	const {argv, env, execArgv, execPath} = process;
 	// Node 22.15 to 22.21.0, and 23.11 to 24.9, pass on no environment unless they are given one.
@@ -80,7 +83,10 @@ export function restartWithHeapFlags(): void {
 /** Returns the script that starts the program. `bin.js` enables the compile cache, and loads the bundle. */
 const entryPoint = (): string => inPackage(isCompiled ? 'cli/bin.js' : 'cli/main.ts');
 
-/** Throws a UserError if `ownCommand` can no longer be started, as after an upgrade has moved Node or this program. */
+/**
+ * Throws a UserError if `ownCommand` can no longer be started, as after an upgrade has moved Node or this
+ * program.
+ */
 export function refuseUnstartable(): void {
 	try {
 		accessSync(process.execPath, constants.X_OK);

@@ -54,9 +54,14 @@ export type StateMachine<Command, Transfer> = {
 	close(): Promise<void>;
 };
 
-/** A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8). */
+/**
+ * A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8).
+ */
 export type Checkpoint = {
-	/** Bytes of log to keep in memory on top of `Settings.retainBytes`, for a peer that downloads an older state. */
+	/**
+	 * Bytes of log to keep in memory on top of `Settings.retainBytes`, for a peer that downloads an older
+	 * state.
+	 */
 	readonly extraRetainBytes?: number;
 	/** Makes the state durable. Resolves with the point at which the next journal starts. */
 	persist(): Promise<LogPoint>;
@@ -72,7 +77,9 @@ export type ReplicaSet = {
 	readonly nextId: ReplicaId;
 	/** The replicas that should be voters. Any other voter is demoted as soon as that is safe. */
 	readonly wantedVoters: readonly ReplicaId[];
-	/** Returns whether the next epoch may have this many voters. `isRemoving` is true if the change demotes any. */
+	/**
+	 * Returns whether the next epoch may have this many voters. `isRemoving` is true if the change demotes any.
+	 */
 	allowsVoters(count: number, isRemoving: boolean): boolean;
 };
 
@@ -86,7 +93,10 @@ export type MachineContext<Transfer> = {
 	readonly disk: Disk;
 	/** The channel for state transfers. Usable from the first call of `fetchState` or `onTransfer`. */
 	readonly transfers: TransferChannel<Transfer>;
-	/** Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it throws. */
+	/**
+	 * Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it
+	 * throws.
+	 */
 	readonly guard: Guard;
 	/** Stops the replica permanently, for example after a disk error. */
 	fail(error: unknown): void;
@@ -108,7 +118,9 @@ export type TransferChannel<Transfer> = {
 	leader(): ReplicaId | null;
 	/** Reports that a page has arrived, so that the leader is not suspected while the transfer is running. */
 	onProgress(): void;
-	/** Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there. */
+	/**
+	 * Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there.
+	 */
 	onComplete(): void;
 	/** Reports that a peer's state does not extend this one. If too many voters differ, the replica stops. */
 	onMismatch(peer: ReplicaId): void;

@@ -27,8 +27,8 @@ import type {NotifyLevel, Reader, UiState} from './state.ts';
 
 /**
  * Returns the conversation that a message belongs to: `#ops`, or `@bob` for private messages to and from the
- * person who is now called bob, or `@ann,bob` for a group. Returns null for a private message between other names,
- * such as one that the user received under a name that they have since lost.
+ * person who is now called bob, or `@ann,bob` for a group. Returns null for a private message between other
+ * names, such as one that the user received under a name that they have since lost.
  */
 export function conversationOf(message: Addressed, {ownNicks, renames}: Reader): string | null {
 	const room = message.target?.room ?? mainRoom;
@@ -50,17 +50,26 @@ export function withoutUser(names: readonly string[], ownNicks: readonly string[
 export const typedNames = (list: string): readonly string[] =>
 	list.split(',').map(name => name.replace(/^@/, ''));
 
-/** Returns a label for display. The blank after each comma tells a group from a nick with a letter that looks like one. */
+/**
+ * Returns a label for display. The blank after each comma tells a group from a nick with a letter that looks
+ * like one.
+ */
 export const spacedLabel = (label: string): string => label.replaceAll(',', ', ');
 
-/** Returns the label of a conversation. The names in `spelling`, such as `@Bob,Ann`, serve where no others are known. */
+/**
+ * Returns the label of a conversation. The names in `spelling`, such as `@Bob,Ann`, serve where no others are
+ * known.
+ */
 export function labelFor(name: string, spelling: string, client: ClientSnapshot): string {
 	if (!name.startsWith('@')) return labelOf(name, client);
 	const spell = (each: string) => namesOf(spelling).find(other => includesName([each], other)) ?? each;
 	return labelOf(`@${namesOf(name).map(spell).join()}`, client);
 }
 
-/** Returns the label of the conversation that a message is in. Its author's spelling serves if no other is known. */
+/**
+ * Returns the label of the conversation that a message is in. Its author's spelling serves if no other is
+ * known.
+ */
 export const labelFrom = ({nick}: Addressed, name: string, client: ClientSnapshot): string =>
 	labelFor(name, `@${nick}`, client);
 

@@ -85,7 +85,10 @@ const fromLocalEvent = ({replica, ...event}: LocalEvent): FeedEvent => ({
 	isImportant: true,
 });
 
-/** Returns the sentence that describes an event, prefixed with its slot or view if the sentence does not name that. */
+/**
+ * Returns the sentence that describes an event, prefixed with its slot or view if the sentence does not name
+ * that.
+ */
 function textOf(event: ReplicaEvent, replicaCount: number): string {
 	const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
 	const sentence = describeEvent(event, slotName, replicaCount);

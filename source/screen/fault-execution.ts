@@ -14,7 +14,9 @@ export type FaultAccess = {
 
 const results = {kill: 'killed', isolate: 'isolated', heal: 'healed'} as const;
 
-/** Injects a confirmed fault. Resolves with a description of the result; rejects with the reason on failure. */
+/**
+ * Injects a confirmed fault. Resolves with a description of the result; rejects with the reason on failure.
+ */
 export async function executeFault(
 	fault: Fault,
 	access: FaultAccess,

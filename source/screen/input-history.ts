@@ -10,7 +10,10 @@ export const historyMatches = (state: UiState, query: string): readonly string[]
 		.inputHistory.filter(text => searchable(text).includes(searchable(query)))
 		.toReversed();
 
-/** Returns the text in which a line is kept. A pasted slash is doubled, so that it does not come back as a command. */
+/**
+ * Returns the text in which a line is kept. A pasted slash is doubled, so that it does not come back as a
+ * command.
+ */
 export const keptTextOf = ({text, isPasted}: {readonly text: string; readonly isPasted?: boolean}): string =>
 	isPasted && text.startsWith('/') ? `/${text}` : text;
 

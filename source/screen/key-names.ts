@@ -31,8 +31,8 @@ export function formatKey(key: string): string {
 }
 
 /**
- * Substitutes for the keys that Apple's Terminal does not send. As shipped, it drops Shift from ↑ and does not
- * treat Option as Alt, and a Mac's delete key sends Backspace.
+ * Substitutes for the keys that Apple's Terminal does not send. As shipped, it drops Shift from ↑ and does
+ * not treat Option as Alt, and a Mac's delete key sends Backspace.
  */
 const appleSubstitutes: Readonly<Record<string, string>> = {
 	'alt+enter': 'Ctrl+J',
@@ -52,8 +52,8 @@ const touchSubstitutes: Readonly<Record<string, string>> = {
 export type KeyboardKind = Pick<SessionInfo, 'isAppleTerminal' | 'isTouchScreen'>;
 
 /**
- * Formats a key for a hint. If the keyboard does not send the key, returns another key or a command instead, or
- * undefined if there is neither.
+ * Formats a key for a hint. If the keyboard does not send the key, returns another key or a command instead,
+ * or undefined if there is neither.
  */
 export const formatHintKey = (
 	key: string,

@@ -6,7 +6,10 @@ export type KeyboardEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string};
 
-/** Deferred input beyond this many keys and runs of text is dropped. As a paste, it would not fit into a draft. */
+/**
+ * Deferred input beyond this many keys and runs of text is dropped. As a paste, it would not fit into a
+ * draft.
+ */
 export const maxDeferredEvents = maxDraftLength;
 
 const pastedKeys: Readonly<Record<string, string>> = {enter: '\n', 'ctrl+j': '\n', tab: '\t'};

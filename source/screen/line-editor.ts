@@ -24,8 +24,9 @@ export type Line = {
 	/** Whether the start of the text was pasted or loaded, so that a slash there may be text. */
 	readonly isPasted: boolean;
 	/**
-	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed while the destination was unsure.
-	 * `interrupted`: Alt and a digit have left it behind. `joinedEscape`: it began with what may have been Esc and a letter.
+	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed while the
+	 * destination was unsure. `interrupted`: Alt and a digit have left it behind. `joinedEscape`: it began with
+	 * what may have been Esc and a letter.
 	 */
 	readonly doubt?: (typeof lineDoubts)[number] | undefined;
 };
@@ -42,7 +43,9 @@ export const emptyLine: Line = {
 const maxUndo = 200;
 /** In UTF-16 code units. A draft that exceeds the size of a message is sent in parts. */
 export const maxDraftLength = 20_000;
-/** How much of a paste is kept. It exceeds a draft, because control characters and final newlines are dropped. */
+/**
+ * How much of a paste is kept. It exceeds a draft, because control characters and final newlines are dropped.
+ */
 export const maxPasteLength = 10 * maxDraftLength;
 
 /** Normalizes newlines, and strips a byte order mark and all control characters except newline and tab. */
@@ -182,8 +185,8 @@ function stepLeft(text: string, cursor: number): number {
 const emojiPart = /[\p{Extended_Pictographic}\p{Regional_Indicator}\p{Variation_Selector}]/u;
 
 /**
- * Returns the index back to which Backspace erases: the last character that was typed, even if that is one mark of a
- * syllable, or else a whole emoji.
+ * Returns the index back to which Backspace erases: the last character that was typed, even if that is one
+ * mark of a syllable, or else a whole emoji.
  */
 export function backspaceTarget(text: string, cursor = text.length): number {
 	const start = stepLeft(text, cursor);

@@ -17,7 +17,10 @@ export type DialogState = Question & {
 	readonly letter?: string;
 };
 
-/** A dialog button's action. `submit` enters the input line as a message or a command, whatever it starts with. */
+/**
+ * A dialog button's action. `submit` enters the input line as a message or a command, whatever it starts
+ * with.
+ */
 type DialogAction = ConfirmedAction | {readonly type: 'submit'; readonly as: 'message' | 'command'};
 
 /** Input that waits until the user says how it was entered; see `update/ambiguous-input.ts`. */
@@ -57,7 +60,9 @@ export type SearchState = {
 	readonly selected: number | null;
 	/** The matches that the replica has sent. */
 	readonly found: readonly ChatMessage[];
-	/** The replica has yet to search the messages between these positions. A thread is read upward from `after`. */
+	/**
+	 * The replica has yet to search the messages between these positions. A thread is read upward from `after`.
+	 */
 	readonly after: number;
 	/** Null stands for the end of the chat. */
 	readonly before: number | null;

@@ -1,4 +1,7 @@
-/** Decides when `paxos-chat notify` calls its program. Which messages ring is decided as in a window; see `ringingAmong`. */
+/**
+ * Decides when `paxos-chat notify` calls its program. Which messages ring is decided as in a window; see
+ * `ringingAmong`.
+ */
 import {amend, isAmendment} from '../chat/model/state/amendments.ts';
 import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
@@ -58,7 +61,10 @@ export class NotificationQueue {
 	readonly #resumed: Set<number>;
 	/** The number of failed calls of each message that awaits a retry. */
 	readonly #failures = new Map<number, number>();
-	/** The line for the next calls: messages that await their first try, and at most one retry for all failed ones. */
+	/**
+	 * The line for the next calls: messages that await their first try, and at most one retry for all failed
+	 * ones.
+	 */
 	#due: ReadonlyArray<number | 'retry'> = [];
 	/** The latest messages, among which an answer of the user's shows that earlier ones were read. */
 	#recent: readonly ChatMessage[] = [];
@@ -77,7 +83,10 @@ export class NotificationQueue {
 		this.#rung = rung;
 	}
 
-	/** Takes the next messages of the chat. Those through `missedThrough` were written while nobody was listening. */
+	/**
+	 * Takes the next messages of the chat. Those through `missedThrough` were written while nobody was
+	 * listening.
+	 */
 	add(messages: readonly ChatMessage[], missedThrough: number): void {
 		const news = messages
 			.filter(({position}) => this.#resumed.has(position) || position > this.#position)
@@ -107,7 +116,10 @@ export class NotificationQueue {
 		this.#enqueue(live, readingMs);
 	}
 
-	/** Announces the missed messages. Call it once they have all arrived, if the last of them was not for this user. */
+	/**
+	 * Announces the missed messages. Call it once they have all arrived, if the last of them was not for this
+	 * user.
+	 */
 	endMissed(): void {
 		this.#enqueue(this.#missed.splice(0), readingMs);
 	}
@@ -142,7 +154,9 @@ export class NotificationQueue {
 		this.#planRetry();
 	}
 
-	/** Repeats the message that has failed least often, so that one that the program refuses blocks no other. */
+	/**
+	 * Repeats the message that has failed least often, so that one that the program refuses blocks no other.
+	 */
 	async #retry(): Promise<void> {
 		this.#due = this.#due.slice(1);
 		const failed = [...this.#failures].sort(([, one], [, other]) => one - other).map(([since]) => since);
@@ -170,7 +184,10 @@ export class NotificationQueue {
 		return isDone;
 	}
 
-	/** Forgets the due and failed messages that no longer ring, since they were read, answered, edited or deleted. */
+	/**
+	 * Forgets the due and failed messages that no longer ring, since they were read, answered, edited or
+	 * deleted.
+	 */
 	#forgetRead(): void {
 		const positions = [...this.#due.filter(each => each !== 'retry'), ...this.#failures.keys()];
 		const messages = positions.flatMap(since => this.#pending.get(since) ?? []);
@@ -189,7 +206,10 @@ export class NotificationQueue {
 	}
 }
 
-/** Returns what may ring for an entry of the log: a message, or the edited one, which may now mention the user. */
+/**
+ * Returns what may ring for an entry of the log: a message, or the edited one, which may now mention the
+ * user.
+ */
 function candidatesOf(entry: ChatMessage): readonly ChatMessage[] {
 	if (!isAmendment(entry)) return [entry];
 	const {reference, ...target} = entry.target!;

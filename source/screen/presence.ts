@@ -23,7 +23,8 @@ const byRoom = rememberLast(peopleByRoom);
 
 /**
  * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody
- * belongs to #main, and a group names its people; which other rooms a person has joined is known only while they are online.
+ * belongs to #main, and a group names its people; which other rooms a person has joined is known only while
+ * they are online.
  */
 export function offlineMembersIn(conversation: string, client: ClientSnapshot): readonly string[] {
 	const isListed = conversation === mainRoom || namesSeveral(conversation);

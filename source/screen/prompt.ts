@@ -1,4 +1,7 @@
-/** How the prompt names those who will read a line. Nothing is sent to people whose names do not fit on the screen. */
+/**
+ * How the prompt names those who will read a line. Nothing is sent to people whose names do not fit on the
+ * screen.
+ */
 import {includesName} from '../chat/model/people/names.ts';
 import {namesOf} from '../chat/model/state/group-names.ts';
 import {mainRoom} from '../chat/model/state/rooms.ts';
@@ -11,7 +14,10 @@ import {truncateName, widthOf, wrapText} from './text/text-rows.ts';
 /** The widths that the names in the prompt keep in any window. */
 const minNickWidth = 10;
 const minLabelWidth = 12;
-/** The rows that the rest of the screen needs: the header, the hints, a small chat pane, and one line with its border. */
+/**
+ * The rows that the rest of the screen needs: the header, the hints, a small chat pane, and one line with its
+ * border.
+ */
 const reservedRows = 9;
 /** The border of the input pane, and the blank before its text. */
 const reservedColumns = 3;
@@ -51,7 +57,9 @@ export function promptOf(state: UiState, input: ScreenInput): Prompt {
 	};
 }
 
-/** Returns why no text can be sent to the current conversation, or null. A tiny window shows no prompt at all. */
+/**
+ * Returns why no text can be sent to the current conversation, or null. A tiny window shows no prompt at all.
+ */
 export const refusalOfUnnamedReaders = (state: UiState, input: ScreenInput): string | null =>
 	state.conversation.startsWith('@') && (isTiny(input) || !promptOf(state, input).namesAll)
 		? 'not sent: the window is too small to name everybody who would read it'

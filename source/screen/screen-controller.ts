@@ -12,7 +12,10 @@ import {update} from './update/update.ts';
 /** After this many seconds without a change, the idle redraw slows to once every `quietDrawSeconds`. */
 const quietAfterSeconds = 15;
 const quietDrawSeconds = 5;
-/** If this many messages arrive between two refreshes, nobody can read along, so a frame stays for `rushFrameMs`. */
+/**
+ * If this many messages arrive between two refreshes, nobody can read along, so a frame stays for
+ * `rushFrameMs`.
+ */
 const rushMessages = 8;
 const rushFrameMs = 500;
 

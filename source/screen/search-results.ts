@@ -26,13 +26,16 @@ export type SearchQuery = {
 	readonly conversation: string | undefined;
 	/** The times that `after:` and `before:` select, or null if one of them is not followed by a date. */
 	readonly period: Period | null;
-	/** The message after `thread:`, which selects its whole thread: the root, and all direct and indirect answers. */
+	/**
+	 * The message after `thread:`, which selects its whole thread: the root, and all direct and indirect
+	 * answers.
+	 */
 	readonly thread?: number | undefined;
 };
 
 /**
- * Parses a query such as `review PR from:bob in:#ops after:2026-03-31`. Returns null if it asks for nothing yet. The load-test
- * room is searched only if it is named or on the screen.
+ * Parses a query such as `review PR from:bob in:#ops after:2026-03-31`. Returns null if it asks for nothing
+ * yet. The load-test room is searched only if it is named or on the screen.
  */
 export function parseQuery(text: string, shown: string): SearchQuery | null {
 	const terms = text.match(/["“„][^"“”]*["“”]?|\S+/g) ?? [];
@@ -59,8 +62,8 @@ const searchedConversation = ({conversation}: SearchQuery, {ownNicks}: UiState):
 const shortened = (text: string): string => text.slice(0, maxSearchLength).replace(/[\ud800-\udbff]$/, '');
 
 /**
- * Returns the results of a search, newest first, except in a thread: the matches that the replica has sent, and those among the
- * loaded messages, which need no connection.
+ * Returns the results of a search, newest first, except in a thread: the matches that the replica has sent,
+ * and those among the loaded messages, which need no connection.
  */
 export function resultsOf(
 	search: Pick<SearchState, 'query' | 'found'>,
@@ -103,7 +106,10 @@ function rootOf(position: number, messages: ReadonlyMap<number, ChatMessage>): n
 	}
 }
 
-/** Returns the read that finds a query's matches, newest first except in a thread, or null if there can be none. */
+/**
+ * Returns the read that finds a query's matches, newest first except in a thread, or null if there can be
+ * none.
+ */
 export function requestOf(query: SearchQuery, state: UiState, {client}: ScreenInput): ReadRequest | null {
 	const {words, from, period, thread} = query;
 	const searched = searchedConversation(query, state);

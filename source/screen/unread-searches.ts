@@ -1,4 +1,7 @@
-/** Finds the unread messages of a user's conversations in the log, for a screen that has not counted them itself. */
+/**
+ * Finds the unread messages of a user's conversations in the log, for a screen that has not counted them
+ * itself.
+ */
 
 import {type Collecting, inLogOrder, latestMatches} from '../chat/client/reading/shared-search.ts';
 import {maxExcepted} from '../chat/model/protocol/limits.ts';
@@ -30,7 +33,10 @@ export class ReadPositions {
 		return this.#positions.get(room);
 	}
 
-	/** Whether a message is unread, as far as the messages so far show. The user's own one covers those before it. */
+	/**
+	 * Whether a message is unread, as far as the messages so far show. The user's own one covers those before
+	 * it.
+	 */
 	readonly isUnread = (message: ChatMessage): boolean => {
 		if (isAmendment(message)) return false;
 		const name = markNameOf(message, this.#state);
@@ -47,8 +53,9 @@ export class ReadPositions {
 	}
 
 	/**
-	 * Returns the search for the unread private messages behind a position. Once it has nothing more to find in a conversation,
-	 * the replica is asked to leave that out, so a bot's many messages neither hide others nor have to travel.
+	 * Returns the search for the unread private messages behind a position. Once it has nothing more to find in
+	 * a conversation, the replica is asked to leave that out, so a bot's many messages neither hide others nor
+	 * have to travel.
 	 */
 	searchPrivate(after = 0): Collecting {
 		const found: ChatMessage[] = [];
@@ -71,7 +78,9 @@ export class ReadPositions {
 		return {found, add, wanted};
 	}
 
-	/** Whether no earlier message of the same people can be unread. An ignored person's group may have others. */
+	/**
+	 * Whether no earlier message of the same people can be unread. An ignored person's group may have others.
+	 */
 	#endsUnread(message: ChatMessage): boolean {
 		if (message.position <= (this.#positions.get(markNameOf(message, this.#state)) ?? 0)) return true;
 		return isIgnored(message, this.#state) && !isGroup(message);

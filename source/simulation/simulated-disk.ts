@@ -109,7 +109,9 @@ export class SimulatedDisk implements Disk {
 		this.#logSyncCount = 0;
 	}
 
-	/** Simulates a process crash: abandons pending operations, and returns the disk as the next process sees it. */
+	/**
+	 * Simulates a process crash: abandons pending operations, and returns the disk as the next process sees it.
+	 */
 	killProcess(): SimulatedDisk {
 		this.#isProcessKilled = true;
 		const next = new SimulatedDisk(this.#random, new Map());
@@ -118,8 +120,8 @@ export class SimulatedDisk implements Disk {
 	}
 
 	/**
-	 * Deletes a file, or replaces it with an equal copy, as another program might. The change is durable at once,
-	 * and open descriptors keep the original.
+	 * Deletes a file, or replaces it with an equal copy, as another program might. The change is durable at
+	 * once, and open descriptors keep the original.
 	 */
 	displace(path: string, how: 'deleted' | 'replaced'): void {
 		this.#changeDirectory(path, how === 'replaced' ? newFile(this.contentOf(path)) : undefined);

@@ -17,8 +17,8 @@ export type Links = {
 	transmit(from: string, to: string, bytes: number, arrive: () => void): void;
 	/**
 	 * Carries a packet of protocol messages, as JSON. The protocol must tolerate worse than TCP, so `arrive`
-	 * may be called any number of times, in any order, and with parts of the packet. A slow link calls `onBytes`
-	 * while the packet is arriving.
+	 * may be called any number of times, in any order, and with parts of the packet. A slow link calls
+	 * `onBytes` while the packet is arriving.
 	 */
 	carry(
 		from: string,

@@ -15,7 +15,10 @@ export const refuseRequestsSignal = 'SIGURG';
  * keep running, such as the chat client, ignore it.
  */
 export const stoppedSignal = 'SIGURG';
-/** How many polls in a row the logs must match. One match could be a coincidence while a decision is in flight. */
+/**
+ * How many polls in a row the logs must match. One match could be a coincidence while a decision is in
+ * flight.
+ */
 const stablePolls = 3;
 const pollMs = 25;
 

@@ -3,7 +3,9 @@ import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {type ExitResult, runCommand, TestProcess, waitUntil} from './test-process.ts';
 
-/** A person's or a bot's own machine, on which `script` is the installed `paxos-chat`. Default: this build. */
+/**
+ * A person's or a bot's own machine, on which `script` is the installed `paxos-chat`. Default: this build.
+ */
 export class Member {
 	readonly cwd = temporaryDirectory();
 	readonly environment = {XDG_CONFIG_HOME: this.cwd, XDG_DATA_HOME: this.cwd, XDG_STATE_HOME: this.cwd};

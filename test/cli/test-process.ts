@@ -19,7 +19,10 @@ export const mainScript = resolve('cli/main.ts');
 
 /** The commands that load the program twice, unless Node already has `heapFlags`. */
 const restartingCommands = ['backup', 'replica', 'restore', 'verify'];
-/** A shell script that runs the executable with its own arguments, and spares `restartingCommands` the restart. */
+/**
+ * A shell script that runs the executable with its own arguments, and spares `restartingCommands` the
+ * restart.
+ */
 export const quickBinScript = `case $1 in ${restartingCommands.join(' | ')}) flags='${heapFlags.join(' ')}' ;; *) flags= ;; esac
 exec ${shellQuote(process.execPath)} $flags ${shellQuote(binScript)} "$@"`;
 
@@ -98,8 +101,8 @@ export const isListening = (port: number): Promise<boolean> =>
 	});
 
 /**
- * Runs a command to its end. It is spared the restart with `heapFlags`, unless the test chooses the script or the
- * environment.
+ * Runs a command to its end. It is spared the restart with `heapFlags`, unless the test chooses the script or
+ * the environment.
  */
 export function runCommand(
 	args: readonly string[],

@@ -1,4 +1,7 @@
-/** Compares what `--batch` and `monitor --once` say, and their exit codes, with the replicas' logs after a fault. */
+/**
+ * Compares what `--batch` and `monitor --once` say, and their exit codes, with the replicas' logs after a
+ * fault.
+ */
 
 import {cpSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';

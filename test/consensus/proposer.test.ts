@@ -245,7 +245,8 @@ describe('Proposer', () => {
 	test("proposes again only the requests whose slots a peer's snapshot has covered", () => {
 		const core = new CoreHarness(0, {windowSlots: 3, batchRequests: 1, queueRequests: 9}).lead();
 		const requests = [1, 2, 3, 4, 5].map(sequence => request(sequence));
-		// The snapshot covers request 1. Request 2 is in flight, 3 is decided above a hole, and 4 and 5 are queued.
+		// The snapshot covers request 1. Request 2 is in flight, 3 is decided above a hole, and 4 and 5 are
+		// queued.
 		core
 			.submit(...requests)
 			.receive(1, accepted(0, 3))

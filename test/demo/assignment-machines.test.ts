@@ -8,7 +8,10 @@ import {
 	timeoutMs,
 } from './assignment-reader.ts';
 
-/** How long it takes to explain the hole of case 4. This exceeds a client's timeout, and the default `skipHoldMs`. */
+/**
+ * How long it takes to explain the hole of case 4. This exceeds a client's timeout, and the default
+ * `skipHoldMs`.
+ */
 const explanationMs = 70_000;
 
 test(

@@ -34,7 +34,10 @@ function blocksOf(page: string, heading: string): readonly Block[] {
 	return blocks.map(([, language = '', text = '']) => ({language, text}));
 }
 
-/** The page of each setup, the heading of its cluster.json, and the headings of the steps that create its cluster. */
+/**
+ * The page of each setup, the heading of its cluster.json, and the headings of the steps that create its
+ * cluster.
+ */
 const setups = {
 	'one machine': {page: mainPage, config: 'Set up one machine', creation: []},
 	'five machines': {
@@ -59,8 +62,8 @@ export class Reader {
 	readonly #shells: ReadonlyMap<string, Shell>;
 
 	/**
-	 * `homes` holds the machines' home folders. Even a single machine gets a network namespace, because the documented
-	 * commands use fixed ports.
+	 * `homes` holds the machines' home folders. Even a single machine gets a network namespace, because the
+	 * documented commands use fixed ports.
 	 */
 	constructor(setup: Setup, homes = temporaryDirectory()) {
 		this.#setup = setup;
@@ -87,8 +90,8 @@ export class Reader {
 	}
 
 	/**
-	 * Makes the account of the `client` shell a member of a team's chat, which keeps running and is its default chat.
-	 * Resolves with a function that returns the team's log.
+	 * Makes the account of the `client` shell a member of a team's chat, which keeps running and is its default
+	 * chat. Resolves with a function that returns the team's log.
 	 */
 	async joinTeam(): Promise<() => string> {
 		const team = temporaryDirectory();
@@ -196,7 +199,10 @@ function expectNoOp(log: Log, slot: number): void {
 	expect(log.filter(line => line.slot === slot)).toEqual([{position: expect.any(Number), slot, noOp: true}]);
 }
 
-/** Follows case 4 with `--skip` on a new cluster, and resolves with the log. The hole lasts at least `pauseMs`. */
+/**
+ * Follows case 4 with `--skip` on a new cluster, and resolves with the log. The hole lasts at least
+ * `pauseMs`.
+ */
 export async function skipOnNewCluster(reader: Reader, pauseMs = 0): Promise<Log> {
 	const [start] = blocksOf(mainPage, 'Start the replicas');
 	const [startWithSkip, skipping] = blocksOf(mainPage, 'The skip parameter');

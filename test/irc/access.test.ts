@@ -13,7 +13,9 @@ const roles = ['owner', 'member', 'reader', 'stranger'] as const;
 const events = ['nothing', 'unlink', 'revoke', 'recovery'] as const;
 type Role = (typeof roles)[number];
 
-/** Starts a closed chat, and a gateway with the key of `host`. Each role is also a nick, and ann is logged in. */
+/**
+ * Starts a closed chat, and a gateway with the key of `host`. Each role is also a nick, and ann is logged in.
+ */
 async function startTeam({isOwnerMember = true, host = 'owner' as Role} = {}) {
 	const cluster = await startCluster(0, {open: false});
 	const operator = cluster.connect({credentials: await cluster.operator(), subscribeFrom: 'now'});

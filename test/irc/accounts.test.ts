@@ -32,7 +32,10 @@ async function startGateway(host = '127.0.0.1') {
 	return {port: await gateway.listen(host, 0), password: credentials.identity.word, logged};
 }
 
-/** Sends lines from an account to an address in socat's notation, ends that side, and resolves with the answer. */
+/**
+ * Sends lines from an account to an address in socat's notation, ends that side, and resolves with the
+ * answer.
+ */
 function visit(account: object, address: string, lines = login): Promise<string> {
 	const socat = spawn('socat', ['-t', '20', '-', address], account);
 	onCleanup(() => void socat.kill());

@@ -54,7 +54,9 @@ async function positionOf(pending: Promise<SubmitResult>): Promise<number> {
 	return result.position;
 }
 
-/** Returns the messages, notices and new nicks in a text, without tags and with only the nick of each mask. */
+/**
+ * Returns the messages, notices and new nicks in a text, without tags and with only the nick of each mask.
+ */
 const linesIn = (text: string): readonly string[] =>
 	Array.from(
 		text.matchAll(/^(?:@\S+ )?:([^! ]+)\S* ((?:PRIVMSG|NOTICE|NICK|INVITE) .*)/gm),

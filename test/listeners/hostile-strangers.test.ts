@@ -69,7 +69,10 @@ async function expectRefusal(listener: Listener): Promise<void> {
 	expect(stranger.received).toMatch(listener.steps.at(-1)!.answer);
 }
 
-/** Sends single bytes, each in a piece of its own, and expects the listener to hang up long before it has 2,000. */
+/**
+ * Sends single bytes, each in a piece of its own, and expects the listener to hang up long before it has
+ * 2,000.
+ */
 async function expectHangUpOnPieces(stranger: Stranger): Promise<void> {
 	let sent = 0;
 	for (; sent < 2000 && !stranger.isClosed; sent++) await stranger.send('x').then(() => setImmediate());

@@ -12,8 +12,8 @@ const [handshakeType, dataType] = [22, 23];
 const keyUpdate = Buffer.from([24, 0, 0, 1, 1]);
 
 /**
- * Completes a TLS 1.3 handshake, sends records that it has encrypted itself (RFC 8446, section 5.2), and waits until
- * the listener has hung up. Node's client can neither update its keys nor send tiny records.
+ * Completes a TLS 1.3 handshake, sends records that it has encrypted itself (RFC 8446, section 5.2), and
+ * waits until the listener has hung up. Node's client can neither update its keys nor send tiny records.
  */
 export async function sendRecords(port: number, records: readonly TlsRecord[]): Promise<void> {
 	const tcp = connect({host: '127.0.0.1', port}).on('error', () => {});

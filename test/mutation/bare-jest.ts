@@ -79,8 +79,8 @@ export function replaceJest(): void {
 }
 
 /**
- * Returns the tests of a file, given by its path in `test` without `.test.ts`. Each call evaluates the file again,
- * but not the modules that it imports.
+ * Returns the tests of a file, given by its path in `test` without `.test.ts`. Each call evaluates the file
+ * again, but not the modules that it imports.
  */
 export async function loadTests(file: string): Promise<readonly BareTest[]> {
 	const outer = hooks;
@@ -95,7 +95,9 @@ export async function setUp({hooks}: BareTest): Promise<void> {
 	for (const prepare of hooks.setUp) await prepare();
 }
 
-/** Runs a test with its hooks, and rejects with its failure. If `abort` settles first, the test is abandoned. */
+/**
+ * Runs a test with its hooks, and rejects with its failure. If `abort` settles first, the test is abandoned.
+ */
 export async function runTest(test: BareTest, abort = new Promise<never>(() => {})): Promise<void> {
 	await Promise.race([setUp(test), abort]);
 	try {

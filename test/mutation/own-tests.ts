@@ -5,8 +5,8 @@ const share = (folder: string, names: readonly string[], ...tests: readonly stri
 	Object.fromEntries(within(folder, ...names).map(name => [`${name}.ts`, tests]));
 
 /**
- * The source files that `npm run stryker` can mutate, each with the tests that it runs against them. Tests are glob
- * patterns in `test`, without `.test.ts`. They run in this order, so put the closest ones first.
+ * The source files that `npm run stryker` can mutate, each with the tests that it runs against them. Tests
+ * are glob patterns in `test`, without `.test.ts`. They run in this order, so put the closest ones first.
  */
 export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	// Who is admitted, and as whom; who may read, write, edit or administer what.

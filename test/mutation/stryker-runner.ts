@@ -1,7 +1,7 @@
 /**
- * A test runner for Stryker, on top of bare-jest.ts. Stryker's runner for jest loads all sources again for every
- * mutant, which takes seconds. This one loads them once, and Stryker switches between the mutants at run time.
- * It implements `TestRunner` of `@stryker-mutator/api`.
+ * A test runner for Stryker, on top of bare-jest.ts. Stryker's runner for jest loads all sources again for
+ * every mutant, which takes seconds. This one loads them once, and Stryker switches between the mutants at
+ * run time. It implements `TestRunner` of `@stryker-mutator/api`.
  */
 import {pathToFileURL} from 'node:url';
 import {messageOf} from '../../source/common/errors.ts';
@@ -43,7 +43,9 @@ type MutantRun = {
 
 let abortTest = (_error: unknown) => {};
 
-/** Resolves with the failure of a test, or with undefined. An uncaught error fails it too, as it does in jest. */
+/**
+ * Resolves with the failure of a test, or with undefined. An uncaught error fails it too, as it does in jest.
+ */
 function failureOf(test: BareTest, timeoutMs: number): Promise<string | undefined> {
 	const {promise, reject} = Promise.withResolvers<never>();
 	abortTest = reject;

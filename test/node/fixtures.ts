@@ -59,8 +59,9 @@ export async function startThree(options: object = {}) {
 }
 
 /**
- * Waits until a node has recorded its results up to `slot`, which it does once that decision is in its journal. A
- * node applies a decision first, so a stop during a write can leave its directory behind its `status().slot`.
+ * Waits until a node has recorded its results up to `slot`, which it does once that decision is in its
+ * journal. A node applies a decision first, so a stop during a write can leave its directory behind its
+ * `status().slot`.
  */
 export function untilJournaled(nodeDirectory: string, slot: number): Promise<void> {
 	const path = join(nodeDirectory, 'node', 'results');

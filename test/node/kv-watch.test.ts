@@ -5,7 +5,9 @@ import {expect, jest, test} from '@jest/globals';
 import type {NodeOptions} from '../../source/node/options.ts';
 import {addressOf, SimulatedNodes} from './simulated-nodes.ts';
 
-/** Runs examples/kv on a simulated machine. Returns a function that watches a key, and collects the values. */
+/**
+ * Runs examples/kv on a simulated machine. Returns a function that watches a key, and collects the values.
+ */
 async function startExample(world: SimulatedNodes, machine: number) {
 	let listener: RequestListener | undefined;
 	const startNode = (own: NodeOptions<unknown, unknown, unknown>) =>

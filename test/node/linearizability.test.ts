@@ -114,8 +114,8 @@ async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNull
 }
 
 /**
- * A workload of four writers, plus one reader per node, and backups on all nodes in turn. An unanswered write is
- * retried on the next node with the same id.
+ * A workload of four writers, plus one reader per node, and backups on all nodes in turn. An unanswered write
+ * is retried on the next node with the same id.
  */
 class Load {
 	readonly #nodes: readonly LogNode[];

@@ -3,8 +3,8 @@ import {type NodeError, startNode} from '../../source/node/index.ts';
 
 /**
  * A node process for the linearizability tests. Its state is a message log, which can be checked against the
- * clients' histories, and the sum of some payments. Version 2 lowers their limit, and counts them in cents. It
- * takes its options as a JSON argument, and requests from its parent over IPC.
+ * clients' histories, and the sum of some payments. Version 2 lowers their limit, and counts them in cents.
+ * It takes its options as a JSON argument, and requests from its parent over IPC.
  */
 type Command = {readonly client: string; readonly sequence: number; readonly text: string};
 type State = {readonly length: number; readonly lines: string; readonly paid: number};

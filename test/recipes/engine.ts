@@ -10,7 +10,10 @@ import {Operator} from './operator.ts';
 
 type Example = 'docker' | 'kubernetes';
 
-/** Returns the replica whose volume a manifest mounts at /data in a container, or undefined for a temporary one. */
+/**
+ * Returns the replica whose volume a manifest mounts at /data in a container, or undefined for a temporary
+ * one.
+ */
 function volumeOf(example: Example, container: string): string | undefined {
 	if (example === 'docker') {
 		const {volumes} = parse(textOf('examples/docker/compose.yaml')).services[container];
@@ -23,8 +26,8 @@ function volumeOf(example: Example, container: string): string | undefined {
 }
 
 /**
- * Sets up engine.sh for an example. Returns the folder of its volumes, and an operator who works in a copy of the
- * example. Both `docker` and `kubectl` act on the same replicas.
+ * Sets up engine.sh for an example. Returns the folder of its volumes, and an operator who works in a copy of
+ * the example. Both `docker` and `kubectl` act on the same replicas.
  */
 export function createEngine(example: Example, network: Namespaces) {
 	const engine = temporaryDirectory();

@@ -30,7 +30,10 @@ export const stepsOf = (document: string, words: string, hosts: readonly string[
 
 type Outcome = {readonly isOk: boolean; readonly stdout: string; readonly stderr: string};
 
-/** Numbers the commands of a recipe, and fails one. It leaves the PATH, so that nested commands are not counted. */
+/**
+ * Numbers the commands of a recipe, and fails one. It leaves the PATH, so that nested commands are not
+ * counted.
+ */
 const wrapper = `#!/bin/sh
 PATH=\${PATH#*:} number=1
 until mkdir "$CALLS/$number" 2> /dev/null; do number=$((number + 1)); done
@@ -70,8 +73,8 @@ export class Operator {
 	}
 
 	/**
-	 * Pastes a recipe with its first command failing, then with its second, and so on, and finally with none, when it
-	 * must succeed. Calls `check` after each attempt.
+	 * Pastes a recipe with its first command failing, then with its second, and so on, and finally with none,
+	 * when it must succeed. Calls `check` after each attempt.
 	 */
 	async pasteWithFailures(recipe: string, check: (outcome: Outcome) => unknown): Promise<void> {
 		for (let failing = 1; ; failing++) {

@@ -1,6 +1,6 @@
 /**
- * Pastes the recipes that move, overwrite or delete data as people do: twice, after one another, and while something
- * is broken. The chat or its last good backup must survive.
+ * Pastes the recipes that move, overwrite or delete data as people do: twice, after one another, and while
+ * something is broken. The chat or its last good backup must survive.
  */
 import {globSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';

@@ -7,8 +7,9 @@ import type {Namespaces} from '../support/namespaces.ts';
 import {Operator} from './operator.ts';
 
 /**
- * Sets up service.sh for one replica on each host, under the unit of examples/systemd. The first host's service has
- * a cluster.json. Returns an operator, and `on`, which makes commands run in the operator's home folder on a host.
+ * Sets up service.sh for one replica on each host, under the unit of examples/systemd. The first host's
+ * service has a cluster.json. Returns an operator, and `on`, which makes commands run in the operator's home
+ * folder on a host.
  */
 export function createServices(hosts: readonly string[], network: Namespaces) {
 	const script = shellQuote(join(import.meta.dirname, 'service.sh'));

@@ -8,8 +8,8 @@ export const parseValues = (text: string): unknown[] =>
 		.map(each => JSON.parse(each));
 
 /**
- * Lists the path of everything in a JSON value, such as `.conversations[].draft`. An array of mixed types is a tuple,
- * whose items are numbered. A key that is an id is written `*`.
+ * Lists the path of everything in a JSON value, such as `.conversations[].draft`. An array of mixed types is
+ * a tuple, whose items are numbered. A key that is an id is written `*`.
  */
 function pathsIn(value: unknown, path = ''): string[] {
 	if (typeof value !== 'object' || value === null) return [path];

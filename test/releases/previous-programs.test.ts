@@ -34,9 +34,7 @@ testWithTools(['git', 'tar'], obstacleTo('5e70627a'))(
 		// Members have upgraded before the replicas.
 		expect(await runCommand(['send', 'main', 'too early'], bob)).toMatchObject({
 			stdout: '',
-			stderr: expect.stringMatching(
-				/speaks protocol 20, but at least 21 is needed: update it\n$/,
-			),
+			stderr: expect.stringMatching(/speaks protocol 20, but at least 21 is needed: update it\n$/),
 		});
 
 		// A rolling upgrade is not possible.

@@ -11,8 +11,8 @@ export const obstacleTo = (commit: string): string | undefined =>
 		: `it needs a clone with the commit ${commit}`;
 
 /**
- * Builds a release from the git history, with this checkout's packages, and returns its directory. `scripts` are the
- * steps of its build that follow the compiler.
+ * Builds a release from the git history, with this checkout's packages, and returns its directory. `scripts`
+ * are the steps of its build that follow the compiler.
  */
 export function buildRelease(commit: string, ...scripts: readonly string[]): string {
 	const cwd = temporaryDirectory();

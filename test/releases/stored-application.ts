@@ -1,4 +1,6 @@
-/** Creates the state machine of the stored nodes: a map of dates. Each command returns the size of the map. */
+/**
+ * Creates the state machine of the stored nodes: a map of dates. Each command returns the size of the map.
+ */
 export function createApplication() {
 	let dates = new Map<string, Date>();
 	return {
@@ -13,7 +15,10 @@ export function createApplication() {
 	};
 }
 
-/** Returns what the large application stores for a command: a value of every kind that its binary snapshot can hold. */
+/**
+ * Returns what the large application stores for a command: a value of every kind that its binary snapshot can
+ * hold.
+ */
 export const recordOf = (number: number) => ({
 	date: new Date(number),
 	text: `grüße, 你好 🎉 ${number}`,

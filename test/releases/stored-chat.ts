@@ -63,7 +63,10 @@ export class StoredChat {
 		return this.#cluster.connect({cluster: this.config, credentials, withGroups: true});
 	}
 
-	/** Returns the options that run a command as a device, away from the replicas' cluster.json unless `cwd` has it. */
+	/**
+	 * Returns the options that run a command as a device, away from the replicas' cluster.json unless `cwd` has
+	 * it.
+	 */
 	onDevice(device: string, cwd = temporaryDirectory()) {
 		return {cwd, environment: {...deviceVariables(this.root, device), USER: device}};
 	}

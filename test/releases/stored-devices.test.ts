@@ -1,6 +1,7 @@
 /**
- * Opens the files that each release has left on people's devices, mostly with the real program. These formats have no
- * version, so whatever this build writes in their place must have the keys that the previous release knows.
+ * Opens the files that each release has left on people's devices, mostly with the real program. These formats
+ * have no version, so whatever this build writes in their place must have the keys that the previous release
+ * knows.
  */
 import {readFileSync, renameSync} from 'node:fs';
 import {dirname, join} from 'node:path';
@@ -33,8 +34,8 @@ const patterns = {
 type Format = keyof typeof patterns;
 
 /**
- * The paths that have been added since the previous release, such as `state: ['.conversations[].cursor']`. Add one only if
- * this build does without it, and if that release may drop it.
+ * The paths that have been added since the previous release, such as `state: ['.conversations[].cursor']`.
+ * Add one only if this build does without it, and if that release may drop it.
  */
 const addedPaths: Partial<Record<Format, readonly string[]>> = {
 	state: ['.mentioning', '.mentioning[]', '.conversations[].doubt'],

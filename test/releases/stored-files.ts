@@ -1,4 +1,7 @@
-/** The layout of the sets in `stored/`, which `test/tools/store-release.ts` writes and the tests beside this file open. */
+/**
+ * The layout of the sets in `stored/`, which `test/tools/store-release.ts` writes and the tests beside this
+ * file open.
+ */
 import {chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, truncateSync} from 'node:fs';
 import {join, relative} from 'node:path';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -25,7 +28,9 @@ export const storedSets = (): string[] =>
 			(one, other) => Date.parse(manifestOf(one).committedAt) - Date.parse(manifestOf(other).committedAt),
 		);
 
-/** Returns the set of the last release, whose formats this build must write until it raises their versions. */
+/**
+ * Returns the set of the last release, whose formats this build must write until it raises their versions.
+ */
 export const newestSet = (): string => storedSets().at(-1)!;
 
 /** Returns the chat log of replica 0 in a set, or in one of its other chats' folders. */

@@ -13,7 +13,8 @@ import {setClockBack} from './set-clock-back.ts';
 import {createApplication, createLargeApplication, recordOf, resultOf} from './stored-application.ts';
 import {copySet, filesBelow, findFile, setsFrom, storedDirectory, storedSets} from './stored-files.ts';
 
-// A node's address is part of its hashed state. A sole member never dials it, so it can listen on any port instead.
+// A node's address is part of its hashed state. A sole member never dials it, so it can listen on any port
+// instead.
 const {listen} = Server.prototype;
 beforeEach(() => {
 	jest.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server, ...args: unknown[]) {

@@ -1,4 +1,7 @@
-/** Opens each release's personal chat, which has groups, and its people's files. `stored/README.md` lists the content. */
+/**
+ * Opens each release's personal chat, which has groups, and its people's files. `stored/README.md` lists the
+ * content.
+ */
 import {readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';

@@ -1,6 +1,7 @@
 /**
- * Checks that this build still writes what the releases wrote, unless it has raised the version of that format. Opening
- * old files does not show that: a writer could add something that a release with the same version cannot read.
+ * Checks that this build still writes what the releases wrote, unless it has raised the version of that
+ * format. Opening old files does not show that: a writer could add something that a release with the same
+ * version cannot read.
  */
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';

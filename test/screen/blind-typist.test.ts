@@ -1,7 +1,7 @@
 /**
- * A typist who does not read the screen writes private thoughts. Whom a text is for follows from the script alone, never
- * from the state of the screen. Each text has markers: characters that occur nowhere else. At most, the typist reads the
- * advice on the line that they have just typed, and follows it literally.
+ * A typist who does not read the screen writes private thoughts. Whom a text is for follows from the script
+ * alone, never from the state of the screen. Each text has markers: characters that occur nowhere else. At
+ * most, the typist reads the advice on the line that they have just typed, and follows it literally.
  */
 import {join} from 'node:path';
 import {setImmediate} from 'node:timers/promises';
@@ -91,9 +91,15 @@ type Thought = {
 	readonly room: string | null;
 	readonly opening: readonly [text: string, people: string];
 	readonly lines: readonly Line[];
-	/** What the typist does in line mode after the opening: discard an older line, or write to a room in passing. */
+	/**
+	 * What the typist does in line mode after the opening: discard an older line, or write to a room in
+	 * passing.
+	 */
 	readonly aside?: '/drop' | '/msg #ops' | undefined;
-	/** How a public line follows, for which no room is chosen: after a restart, or with the advised /send or /drop. */
+	/**
+	 * How a public line follows, for which no room is chosen: after a restart, or with the advised /send or
+	 * /drop.
+	 */
 	readonly ending?: 'restart' | 'send' | 'drop' | undefined;
 };
 /** Alt and a digit, at a share of the way through one of the private lines, and a pause after it. */
@@ -277,7 +283,8 @@ describe.each<[string, () => Chat, readonly string[]]>([
 			await typist.write(thoughts, strayKey);
 			expect(typist.faults).toEqual([]);
 			if (typist.chat instanceof LineModeInChat) {
-				// Neither naming a room nor a plain /send there confirms it for a private text, also in a later window.
+				// Neither naming a room nor a plain /send there confirms it for a private text, also in a later
+				// window.
 				typist.chat.reopen(false);
 				for (let number = 1; number <= 12; number++) {
 					await typist.enter('/join #ops', 400);

@@ -42,7 +42,10 @@ export class LineModeInChat extends WindowInChat {
 		return this.output.some(line => line.startsWith('held back') && line.includes(text));
 	}
 
-	/** A reply to a pair goes to the author of the message that she has picked, which need not have been printed. */
+	/**
+	 * A reply to a pair goes to the author of the message that she has picked, which need not have been
+	 * printed.
+	 */
 	hasNamed(conversation: string): boolean {
 		const opened = this.output.flatMap(line => /^writing to (.*), privately/.exec(line)?.[1] ?? []);
 		const isSame = (names: string) => namesAll(names, conversation) && namesAll(conversation, names);

@@ -1,6 +1,6 @@
 /**
- * Follows text from the keyboard of either screen to the readers that the log records. Each piece of text has a marker: one
- * character that occurs nowhere else, so that no edit or split can disguise where it was typed.
+ * Follows text from the keyboard of either screen to the readers that the log records. Each piece of text has
+ * a marker: one character that occurs nowhere else, so that no edit or split can disguise where it was typed.
  */
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
@@ -42,7 +42,9 @@ type Incoming =
 	| {readonly type: 'post'; readonly friend: Friend; readonly room: string}
 	| {readonly type: 'readElsewhere'; readonly room: string; readonly changes: number};
 
-/** A string is a key script, in which `%` stands for a new marker. `bytes` is the approximate size of a text. */
+/**
+ * A string is a key script, in which `%` stands for a new marker. `bytes` is the approximate size of a text.
+ */
 type Step =
 	| string
 	| Incoming
@@ -146,7 +148,9 @@ class Run {
 		});
 	}
 
-	/** Replaces the names that a friend has taken over, if the user has sent them `!new` before this message. */
+	/**
+	 * Replaces the names that a friend has taken over, if the user has sent them `!new` before this message.
+	 */
 	#asChosen(conversation: string, {position}: ChatMessage): string {
 		const chosen = this.#chat.log.slice(0, position).filter(({text}) => text === '!new');
 		const names = conversation.replace(/\w+/g, name => {
@@ -156,7 +160,9 @@ class Run {
 		return firstNameOf(names);
 	}
 
-	/** Names those who can read a message. The new owner of a nick is a stranger until the user chooses them. */
+	/**
+	 * Names those who can read a message. The new owner of a nick is a stranger until the user chooses them.
+	 */
 	#audienceOf(message: ChatMessage): string {
 		const {readers, reference} = message.target ?? {};
 		if (readers === undefined) return roomOf(message);

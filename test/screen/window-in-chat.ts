@@ -10,7 +10,10 @@ import {readFrom} from '../support/message-reader.ts';
 import {personOf} from '../support/person-of.ts';
 import {noon, screenInputOf} from './fixtures.ts';
 
-/** A window of the member alice, with an outbox that outlasts it. The test also decides when its reads are answered. */
+/**
+ * A window of the member alice, with an outbox that outlasts it. The test also decides when its reads are
+ * answered.
+ */
 export abstract class WindowInChat extends ManualChat {
 	/** The id of the cluster, which changes in a restore. */
 	protected cluster = newNonce();

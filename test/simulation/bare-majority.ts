@@ -1,7 +1,9 @@
 import type {SimulatedMachine} from './simulated-machine.ts';
 import type {World} from './world.ts';
 
-/** When a run stops all but a bare majority: in the state that its faults leave, or during a state transfer. */
+/**
+ * When a run stops all but a bare majority: in the state that its faults leave, or during a state transfer.
+ */
 export const bareMajorityMoments = ['never', 'after the faults', 'during a transfer'] as const;
 export type BareMajorityMoment = (typeof bareMajorityMoments)[number];
 
@@ -20,8 +22,8 @@ type Cluster = {
 const reviewUnits = 20;
 
 /**
- * Crashes machines until none of the others can be spared, and keeps them down during `requireProgress`, which
- * gets the ids of the survivors. A machine is started again only if newly proposed voters need it.
+ * Crashes machines until none of the others can be spared, and keeps them down during `requireProgress`,
+ * which gets the ids of the survivors. A machine is started again only if newly proposed voters need it.
  */
 export async function withBareMajority(
 	world: World,
@@ -30,7 +32,8 @@ export async function withBareMajority(
 ): Promise<void> {
 	const {eventQueue, random, trace} = world;
 	const transfers = [...world.transfers.underWay.values()];
-	// Machines are spared in the order of their rank: usually the sources of transfers first, and the receivers last.
+	// Machines are spared in the order of their rank: usually the sources of transfers first, and the receivers
+	// last.
 	const ranks = world.ids.map(() => random.next());
 	for (const {source, receiver} of transfers.filter(() => random.chance(0.8))) {
 		ranks[source] = -1;
@@ -62,8 +65,8 @@ export async function withBareMajority(
 }
 
 /**
- * Starts a machine that has fallen behind, and returns at a random point of its state transfer, if it needs one.
- * Some of its peers crash first, so that they may lack their last decisions.
+ * Starts a machine that has fallen behind, and returns at a random point of its state transfer, if it needs
+ * one. Some of its peers crash first, so that they may lack their last decisions.
  */
 export async function beginTransfer(
 	world: World,

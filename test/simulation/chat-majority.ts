@@ -22,7 +22,10 @@ export function canDecide({checker, machines}: Simulation, ids: readonly Replica
 	});
 }
 
-/** Ends the faults of a chat, and requires service from a bare majority. The caller must heal the other replicas. */
+/**
+ * Ends the faults of a chat, and requires service from a bare majority. The caller must heal the other
+ * replicas.
+ */
 export async function requireBareMajority(
 	simulation: Simulation,
 	moment: BareMajorityMoment,
@@ -30,7 +33,8 @@ export async function requireBareMajority(
 ): Promise<void> {
 	const {checker, cluster, machines} = simulation;
 	const isUsable = (id: ReplicaId) => machines[id]!.hasStorage(machines[id]!.storageId);
-	// A chat with fewer than 2f voters is still starting, and needs enough running replicas to reach that number.
+	// A chat with fewer than 2f voters is still starting, and needs enough running replicas to reach that
+	// number.
 	const reachesEnoughVoters = (ids: readonly ReplicaId[]) =>
 		checker.openConfigurations.every(
 			({voters}) => new Set([...ids, ...voters.map(({id}) => id)]).size >= 2 * cluster.f,

@@ -220,8 +220,8 @@ export type RunReport = {
 	readonly slots: number;
 	readonly lines: number;
 	/**
-	 * The number of view changes during and after recovery. Reconfiguration runs do not count views, messages or
-	 * slots, and runs with people do not count views.
+	 * The number of view changes during and after recovery. Reconfiguration runs do not count views, messages
+	 * or slots, and runs with people do not count views.
 	 */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
@@ -242,8 +242,9 @@ const maxEvents = (replicas: number) => 500 * (replicas + 1);
 const submissionRounds = 3;
 
 /**
- * Returns the options that a seed stands for, and the generator for further ones. Only the profile rotates, so that any
- * range of seeds covers the profiles evenly. Every other option is drawn, or it would be tied to some of them.
+ * Returns the options that a seed stands for, and the generator for further ones. Only the profile rotates,
+ * so that any range of seeds covers the profiles evenly. Every other option is drawn, or it would be tied to
+ * some of them.
  */
 export function drawOptions(seed: number, profile = profileNames[seed % profileNames.length]!) {
 	const random = new Random(seed * 7919 + 1);
@@ -264,8 +265,8 @@ export function drawOptions(seed: number, profile = profileNames[seed % profileN
 }
 
 /**
- * Runs one simulation: a phase with faults, in most runs a bare majority that must serve clients on its own, and
- * then a healed majority that must do so while the other replicas keep permanent faults.
+ * Runs one simulation: a phase with faults, in most runs a bare majority that must serve clients on its own,
+ * and then a healed majority that must do so while the other replicas keep permanent faults.
  */
 export function simulate(config: RunConfig): Promise<RunReport> {
 	const {options, random} = drawOptions(config.seed, config.profile);
@@ -584,8 +585,8 @@ class SimulationRun {
 	}
 
 	/**
-	 * Leaves a replica with void decisions, and requires it to catch up. This silences one replica after another,
-	 * so it needs a cluster without permanent faults.
+	 * Leaves a replica with void decisions, and requires it to catch up. This silences one replica after
+	 * another, so it needs a cluster without permanent faults.
 	 */
 	async #checkVoidDecisions() {
 		const simulation = this.#simulation;

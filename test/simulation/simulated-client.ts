@@ -30,8 +30,8 @@ export class SimulatedClient {
 	answeredCount = 0;
 	unknownCount = 0;
 	/**
-	 * Whether this client draws each target at random. Otherwise it follows a fixed cycle, which keeps recorded traces
-	 * stable, and its first eight messages have no references.
+	 * Whether this client draws each target at random. Otherwise it follows a fixed cycle, which keeps recorded
+	 * traces stable, and its first eight messages have no references.
 	 */
 	drawsTargets = false;
 	/**
@@ -318,8 +318,8 @@ export class SimulatedClient {
 	}
 
 	/**
-	 * Returns a target that refers to the client's last message, to one of its first, or to one near those, which
-	 * may be private, someone else's or not written yet.
+	 * Returns a target that refers to the client's last message, to one of its first, or to one near those,
+	 * which may be private, someone else's or not written yet.
 	 */
 	#referringTarget(): Destination | undefined {
 		const own = this.#positions.at(this.#choose(3) === 0 ? this.#choose(4) : -1) ?? 0;

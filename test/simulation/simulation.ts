@@ -113,8 +113,8 @@ export class Simulation extends World {
 			checkpointBytes: faults.checkpointBytes,
 			f: (replicas - 1) / 2,
 			replicas: addresses,
-			// The fault 'voter change' shrinks the voters, which only a list that supersedes cluster.json permits. The
-			// simulations of reconfiguration start from the file alone.
+			// The fault 'voter change' shrinks the voters, which only a list that supersedes cluster.json permits.
+			// The simulations of reconfiguration start from the file alone.
 			listed: addresses,
 			open,
 			writeBytesPerSecond,

@@ -1,4 +1,7 @@
-/** A chat's log on disk with a replica's reader, without sockets or consensus. It counts the bytes that are read. */
+/**
+ * A chat's log on disk with a replica's reader, without sockets or consensus. It counts the bytes that are
+ * read.
+ */
 import {join} from 'node:path';
 import type {ReadPart} from '../../source/chat/client/reading/log-reads.ts';
 import {defaults} from '../../source/chat/model/configuration/cluster.ts';
@@ -152,7 +155,10 @@ export class IndexedChat {
 		};
 	}
 
-	/** Resolves with the result of `work`, the share of the log that it has read, and the messages that it was sent. */
+	/**
+	 * Resolves with the result of `work`, the share of the log that it has read, and the messages that it was
+	 * sent.
+	 */
 	async measure<Result>(work: () => Promise<Result>) {
 		[this.bytesRead, this.messagesSent] = [0, 0];
 		const result = await work();

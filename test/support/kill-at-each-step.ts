@@ -13,8 +13,9 @@ export type KilledRun = {
 };
 
 /**
- * Runs a command once for each of its changes to the file system, each time in a new copy of the folder `template`.
- * Kills it just before that change, and calls `check`. Resolves with the number of kills, once a run has succeeded.
+ * Runs a command once for each of its changes to the file system, each time in a new copy of the folder
+ * `template`. Kills it just before that change, and calls `check`. Resolves with the number of kills, once a
+ * run has succeeded.
  */
 export async function killAtEachStep(
 	args: readonly string[],

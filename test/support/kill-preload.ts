@@ -1,6 +1,7 @@
 /**
- * Preloaded into a command with `node --import`. Kills the process with SIGKILL just before its Nth change to the file
- * system, where N is the `step` in the query of this module's URL. Syncs are no steps, because a kill loses no cache.
+ * Preloaded into a command with `node --import`. Kills the process with SIGKILL just before its Nth change to
+ * the file system, where N is the `step` in the query of this module's URL. Syncs are no steps, because a
+ * kill loses no cache.
  */
 import fs from 'node:fs';
 import {syncBuiltinESMExports} from 'node:module';

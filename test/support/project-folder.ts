@@ -3,8 +3,8 @@ import {join} from 'node:path';
 import {root} from '../source-files.ts';
 
 /**
- * Gives a folder its own package.json. Otherwise Node uses the nearest one above it, with which another user of the
- * temporary directory could claim the name paxos-chat for their own code.
+ * Gives a folder its own package.json. Otherwise Node uses the nearest one above it, with which another user
+ * of the temporary directory could claim the name paxos-chat for their own code.
  */
 export function createProject(directory: string): void {
 	writeFileSync(join(directory, 'package.json'), '{}');

@@ -1,4 +1,6 @@
-/** Seeds fast-check and `Math.random`. Each test starts afresh, so it draws the same inputs when run alone. */
+/**
+ * Seeds fast-check and `Math.random`. Each test starts afresh, so it draws the same inputs when run alone.
+ */
 import {beforeEach} from '@jest/globals';
 import fc from 'fast-check';
 import {Random} from '../../source/simulation/random.ts';

@@ -5,7 +5,10 @@ import {attempt} from '../../source/common/system-errors.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from './cleanup.ts';
 
-/** The arguments that turn off each shell's startup files and line editor, and a prompt that shows the exit code. */
+/**
+ * The arguments that turn off each shell's startup files and line editor, and a prompt that shows the exit
+ * code.
+ */
 const shells = {
 	bash: {flags: ['--norc', '--noprofile', '--noediting'], PS1: '[exit $?]\\n'},
 	zsh: {flags: ['--no-rcs', '--no-zle', '--no-prompt-sp'], PS1: '[exit %?]\n'},
@@ -69,7 +72,8 @@ export class Shell {
 	}
 
 	/**
-	 * Resolves with the next matching line after the one that matched last. A line that is redrawn counts as a new line.
+	 * Resolves with the next matching line after the one that matched last. A line that is redrawn counts as a
+	 * new line.
 	 */
 	async waitForLine(pattern: RegExp): Promise<string> {
 		const find = () =>

@@ -4,13 +4,13 @@ import type {jest} from '@jest/globals';
 const maxStepMs = 10;
 
 /**
- * Makes jest's fake timers keep pace with real time, but leave out the time for which the process stands still. A
- * timeout then fires only after the sockets have been read many times, so it cannot overtake an answer from this
- * process. Returns a function that stops the clock.
+ * Makes jest's fake timers keep pace with real time, but leave out the time for which the process stands
+ * still. A timeout then fires only after the sockets have been read many times, so it cannot overtake an
+ * answer from this process. Returns a function that stops the clock.
  *
- * The clock drives `Date`, `performance` and the global timers. It moves about once per millisecond, and never while
- * code runs, so a short duration may be measured as zero. Child processes, `node:timers` and `pollUntil` stay in real
- * time.
+ * The clock drives `Date`, `performance` and the global timers. It moves about once per millisecond, and
+ * never while code runs, so a short duration may be measured as zero. Child processes, `node:timers` and
+ * `pollUntil` stay in real time.
  */
 export function startStallFreeClock(
 	timers: Pick<typeof jest, 'useFakeTimers' | 'advanceTimersByTime'>,

@@ -6,5 +6,8 @@ const sampleBytes = Buffer.byteLength(sample);
 export const textOfBytes = (bytes: number): string =>
 	sample.repeat(Math.floor(bytes / sampleBytes)) + '.'.repeat(bytes % sampleBytes);
 
-/** A character for each length in UTF-8. A text of only one of them is the worst case for some estimate of its size. */
+/**
+ * A character for each length in UTF-8. A text of only one of them is the worst case for some estimate of its
+ * size.
+ */
 export const characterOfEachWidth = ['a', 'ï', '王', '🦜'];

@@ -1,7 +1,8 @@
 /**
- * Inputs for the properties of text. Uniformly drawn code points are nearly all unassigned or Han, and an alphabet
- * picked by hand has only the cases that its author knew. This one gives equal weight to each combination of
- * general category, grapheme break (UAX #29) and width, in the version of Unicode that Node has.
+ * Inputs for the properties of text. Uniformly drawn code points are nearly all unassigned or Han, and an
+ * alphabet picked by hand has only the cases that its author knew. This one gives equal weight to each
+ * combination of general category, grapheme break (UAX #29) and width, in the version of Unicode that Node
+ * has.
  */
 import fc from 'fast-check';
 import stringWidth from 'string-width';
@@ -9,13 +10,18 @@ import stringWidth from 'string-width';
 const categories =
 	'Lu Ll Lt Lm Lo Mn Mc Me Nd Nl No Pc Pd Ps Pe Pi Pf Po Sm Sc Sk So Zs Zl Zp Cc Cf Cs Co Cn';
 const categoryPattern = new RegExp(categories.replace(/\w+/g, '(\\p{$&})').replaceAll(' ', '|'), 'u');
-/** Patterns have no property for grapheme breaks. These are the properties from which most breaks are derived. */
+/**
+ * Patterns have no property for grapheme breaks. These are the properties from which most breaks are derived.
+ */
 const breakPattern =
 	/(\p{Default_Ignorable_Code_Point})|(\p{Extended_Pictographic})|(\p{Script=Hangul})|(.)/su;
 const groupOf = (pattern: RegExp, character: string) => pattern.exec(character)!.lastIndexOf(character);
 const segmenter = new Intl.Segmenter();
 
-/** Describes which neighbours a character joins: a letter, itself, Hangul jamo, and the parts of an Indic conjunct. */
+/**
+ * Describes which neighbours a character joins: a letter, itself, Hangul jamo, and the parts of an Indic
+ * conjunct.
+ */
 function joinsOf(character: string): string {
 	const neighbours = ['a', '', 'a\u1100', '\u11a8\u0915\u094d', '\u0915'];
 	const segments = segmenter.segment(neighbours.join(character));

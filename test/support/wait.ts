@@ -3,15 +3,17 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {onCleanup} from './cleanup.ts';
 
 /**
- * How long a test waits for a condition. This only ends a wait that will never succeed, so it is generous, but
- * well below the timeout of a test, whose error would not say what was missing.
+ * How long a test waits for a condition. This only ends a wait that will never succeed, so it is generous,
+ * but well below the timeout of a test, whose error would not say what was missing.
  */
 export const waitTimeoutMs = 60_000;
 
 // Bound now, because some tests move the clock.
 const now = performance.now.bind(performance);
 
-/** Polls until a condition holds. Rejects with the description after `waitTimeoutMs`, or when the test ends. */
+/**
+ * Polls until a condition holds. Rejects with the description after `waitTimeoutMs`, or when the test ends.
+ */
 export async function pollUntil(
 	isTrue: () => boolean | Promise<boolean>,
 	description: string | (() => string),

@@ -1,6 +1,7 @@
 /**
- * Runs the build in another checkout, and keeps a file of every format that it stores as a set in test/releases/stored,
- * whose README lists the content. It uses only the build's commands and public API, so that any release can be stored.
+ * Runs the build in another checkout, and keeps a file of every format that it stores as a set in
+ * test/releases/stored, whose README lists the content. It uses only the build's commands and public API, so
+ * that any release can be stored.
  */
 import assert from 'node:assert/strict';
 import {execFileSync} from 'node:child_process';
@@ -38,7 +39,9 @@ const commit = git('rev-parse', 'HEAD');
 const destination = join(storedDirectory, commit.slice(0, 8));
 if (existsSync(destination)) exitWithUsageError(tool, `${destination} exists, and a set is never replaced`);
 
-/** Runs a script that writes a node's files to `root`. An exit code of null means that it has killed itself. */
+/**
+ * Runs a script that writes a node's files to `root`. An exit code of null means that it has killed itself.
+ */
 async function writeNode(root: string, script: string, exitCode: number | null): Promise<void> {
 	const {code, stderr} = await runCommand([checkout], {
 		cwd: root,

@@ -21,7 +21,8 @@ export const slowMs = 120_000;
 
 /**
  * Starts Chromium for the tests of one file, and returns a function that opens a page. A test fails if one of
- * its pages throws, loads another resource, or logs anything to the console that does not match `expectedLog`.
+ * its pages throws, loads another resource, or logs anything to the console that does not match
+ * `expectedLog`.
  */
 export function startBrowser() {
 	let browser: Browser | undefined;

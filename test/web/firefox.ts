@@ -6,7 +6,9 @@ import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
-/** Starts the browser. Resolves with a function that opens an address, and waits until the page shows a text. */
+/**
+ * Starts the browser. Resolves with a function that opens an address, and waits until the page shows a text.
+ */
 export async function openInFirefox(): Promise<(url: string, text: string) => Promise<void>> {
 	const HOME = temporaryDirectory();
 	const args = ['--headless', '--no-remote', '--profile', HOME, '--remote-debugging-port', '0'];

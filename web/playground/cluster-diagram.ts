@@ -4,7 +4,10 @@ import {Diagram, type Lane} from './diagram/diagram.ts';
 import type {Action} from './link.ts';
 import type {SimulatedCluster} from './simulation/simulated-cluster.ts';
 
-/** The maximum number of moving packets to draw, earliest arrival first. Packets that the user has stopped are always drawn. */
+/**
+ * The maximum number of moving packets to draw, earliest arrival first. Packets that the user has stopped are
+ * always drawn.
+ */
 const maxMovingPackets = 4;
 
 const packetButtons = {

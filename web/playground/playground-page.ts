@@ -20,9 +20,15 @@ const focusEvents: ReadonlySet<string> = new Set(
 const slowMotionMs = 15_000;
 /** The real time that the simulation may take in each frame, which leaves enough for 30 frames a second. */
 const frameBudgetMs = 14;
-/** The diagram's redraw interval at full speed. Nobody can follow it then, so the time is better spent simulating. */
+/**
+ * The diagram's redraw interval at full speed. Nobody can follow it then, so the time is better spent
+ * simulating.
+ */
 const fullSpeedDrawMs = 400;
-/** A kept run ends at most this long after its last action, in simulated milliseconds, so that it replays quickly. */
+/**
+ * A kept run ends at most this long after its last action, in simulated milliseconds, so that it replays
+ * quickly.
+ */
 const keptIdleMs = 60_000;
 
 const kept = new KeptRuns('chat');

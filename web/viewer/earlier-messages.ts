@@ -1,4 +1,7 @@
-/** The messages that a live page shows before those of its stream: from its earlier connections, and the latest of a room. */
+/**
+ * The messages that a live page shows before those of its stream: from its earlier connections, and the
+ * latest of a room.
+ */
 import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
 import {
 	type ChatPart,
@@ -42,7 +45,10 @@ export class EarlierMessages {
 		this.#onChange = onChange;
 	}
 
-	/** Returns a snapshot of the stream in which the earlier messages take the place of the omission at its start. */
+	/**
+	 * Returns a snapshot of the stream in which the earlier messages take the place of the omission at its
+	 * start.
+	 */
 	addTo(client: ClientSnapshot): ClientSnapshot {
 		if (this.#latest?.from !== client.entries) {
 			const entries = join(this.#shown.entries, client.entries);

@@ -10,7 +10,10 @@ const retryMs = 3000;
 const waitToRetry = () => new Promise(resolve => window.setTimeout(resolve, retryMs));
 
 type StreamListener = {
-	/** Called before the first event of each connection, with the id of the cluster, or with '' if that is unknown. */
+	/**
+	 * Called before the first event of each connection, with the id of the cluster, or with '' if that is
+	 * unknown.
+	 */
 	onOpen(cluster: string): void;
 	/** Receives the data of an event. If it returns false, the stream is closed for good. */
 	onData(data: string): boolean;
@@ -20,9 +23,9 @@ type StreamListener = {
 };
 
 /**
- * Follows the server-sent events of `paxos-chat web`, and reconnects after an error or silence. `EventSource` would
- * reveal neither the status of an answer nor that a long event is still arriving. `port` is where the server
- * listens, which a proxy may hide.
+ * Follows the server-sent events of `paxos-chat web`, and reconnects after an error or silence. `EventSource`
+ * would reveal neither the status of an answer nor that a long event is still arriving. `port` is where the
+ * server listens, which a proxy may hide.
  */
 export async function followStream(port: number, listener: StreamListener): Promise<void> {
 	while (await readStream(port, listener)) {

@@ -60,7 +60,10 @@ const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
 const timeLine = find<HTMLInputElement>('#line');
 
-/** Appends a line, and erases the texts that it redacts or deletes from earlier ones, so rewinding cannot show them. */
+/**
+ * Appends a line, and erases the texts that it redacts or deletes from earlier ones, so rewinding cannot show
+ * them.
+ */
 function addLine(line: RecordedLine): void {
 	const {redacted = [], revised} = line.change;
 	const emptied = revised?.messages.filter(({text}) => text === '') ?? [];
@@ -119,7 +122,9 @@ function draw(): void {
 	followRoom();
 }
 
-/** Remembers the open room of a live page for a reload, and loads its latest messages if any may be missing. */
+/**
+ * Remembers the open room of a live page for a reload, and loads its latest messages if any may be missing.
+ */
 function followRoom(): void {
 	if (!isLive || !page.screen) return;
 	const {state, input} = page.screen;

@@ -13,7 +13,10 @@ import {withCurrentReplicas} from '../../cluster/context.ts';
 import type {JoinPlan} from './plan.ts';
 import type {Redeemed} from './requests.ts';
 
-/** Saves the replicas that the cluster has reported. With --force, they replace even a list that claims to be newer. */
+/**
+ * Saves the replicas that the cluster has reported. With --force, they replace even a list that claims to be
+ * newer.
+ */
 export function saveReported({context}: JoinPlan, {reported}: Redeemed): void {
 	const path = rememberedPath(context);
 	if (path && context.flags.force) rmSync(path, {force: true});
@@ -45,7 +48,9 @@ const staying = (places: readonly ReplicaPlace[]) => places.filter(({isLeaving})
 const describePlaces = (places: readonly ReplicaPlace[]): string =>
 	places.map(place => `r${place.id} at ${formatAddress(place)}`).join(', ');
 
-/** Compares the addresses that a folder uses after the join with the invitation's, and with those that it had. */
+/**
+ * Compares the addresses that a folder uses after the join with the invitation's, and with those that it had.
+ */
 export function compareAddresses(
 	{context, ignored, previous, wasOpened}: JoinPlan,
 	folder: ChatFolder,
@@ -70,7 +75,10 @@ export function compareAddresses(
 	return {notes, isUpToDate: describePlaces(staying(replicas)) === describePlaces(given.replicas)};
 }
 
-/** Says that the device does not use these addresses of an invitation, and how to change that in the chat of --chat. */
+/**
+ * Says that the device does not use these addresses of an invitation, and how to change that in the chat of
+ * --chat.
+ */
 export function describeIgnored(places: readonly ReplicaPlace[], chat: string | undefined): string {
 	const command = `${programName} join --force${chat === undefined ? '' : ` --chat ${chat}`}`;
 	return `this line has ${describePlaces(places)}, but this device has kept its own addresses; if the servers have moved, and you trust the sender, give the line to \`${command}\``;

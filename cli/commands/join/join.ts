@@ -26,8 +26,8 @@ import {type JoinPlan, planJoin, refuseOthersFolder} from './plan.ts';
 import {DeniedError, type Redeemed, redeem} from './requests.ts';
 
 /**
- * `paxos-chat join`: redeems an invitation, and adds its chat to this device. The invitation is read from standard
- * input, because command-line arguments are visible to other users.
+ * `paxos-chat join`: redeems an invitation, and adds its chat to this device. The invitation is read from
+ * standard input, because command-line arguments are visible to other users.
  */
 export async function join(_: readonly string[], flags: Flags): Promise<void> {
 	const text = await readTokenText('invitation', decodeInvitation);
@@ -35,9 +35,10 @@ export async function join(_: readonly string[], flags: Flags): Promise<void> {
 }
 
 /**
- * Joins a chat, and resolves with the lines to print. An invitation is hostile input: it never chooses a key, replaces
- * a working one, renames a person, or replaces the default chat. Only with --force does it override the addresses of a
- * chat that this device knows. A new key enters its folder only after the chat has accepted it.
+ * Joins a chat, and resolves with the lines to print. An invitation is hostile input: it never chooses a key,
+ * replaces a working one, renames a person, or replaces the default chat. Only with --force does it override
+ * the addresses of a chat that this device knows. A new key enters its folder only after the chat has
+ * accepted it.
  */
 export async function acceptInvitation(invited: DecodedInvitation, flags: Flags): Promise<readonly string[]> {
 	const plan = await planJoin(invited, flags);
@@ -82,7 +83,10 @@ async function carryOut(plan: JoinPlan): Promise<readonly string[]> {
 	return [`you are already ${redeemed.nick} in this chat${status}`, ...notes];
 }
 
-/** Returns the name by which the chat is selected from now on. The account's first own chat becomes the default. */
+/**
+ * Returns the name by which the chat is selected from now on. The account's first own chat becomes the
+ * default.
+ */
 function nameChat({context: {flags, folder}}: JoinPlan): string {
 	const isOwn = flags.chat === undefined && !isSeparate(folder);
 	const {name, path} = isDerivedName(folder.name) ? unusedFolder(readConfig(folder.config)) : folder;
@@ -94,8 +98,8 @@ function nameChat({context: {flags, folder}}: JoinPlan): string {
 }
 
 /**
- * Syncs a chat's folder, and the user's directory, which has the choice of the default chat. A repeated join skips the
- * files that a failed one has written, although their sync may have been the failure.
+ * Syncs a chat's folder, and the user's directory, which has the choice of the default chat. A repeated join
+ * skips the files that a failed one has written, although their sync may have been the failure.
  */
 function flushEarlierWrites({config, path}: ChatFolder): void {
 	flushParent(config);

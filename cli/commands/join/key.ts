@@ -39,7 +39,8 @@ export async function keyToKeep(plan: JoinPlan): Promise<CheckedKey | undefined>
 	// A key may work through the secret alone, in which case the invitation would get it refused.
 	const key = await checkKey(invited, identity, await secretOf(context)).catch(async (error: unknown) => {
 		const denial = error instanceof DeniedError ? error.denial : undefined;
-		// If an interrupted `join` has used the invitation for a new key, that one replaces this key. Any other use is an error.
+		// If an interrupted `join` has used the invitation for a new key, that one replaces this key. Any other
+		// use is an error.
 		const isReplaced = denial === 'invitationUsed' && (await hasStagedKeyRedeemed(plan));
 		if (denial !== 'deviceRemoved' && !isReplaced) throw error;
 	});
@@ -47,7 +48,8 @@ export async function keyToKeep(plan: JoinPlan): Promise<CheckedKey | undefined>
 	if (key.profile.nick !== null) return key;
 	const {isLink} = invited.invitation;
 	if (!hasIdentity(folder.path)) return isLink ? undefined : key;
-	// Older folders may hold the key that IRC derives from an invitation, and whoever has seen that one knows it.
+	// Older folders may hold the key that IRC derives from an invitation, and whoever has seen that one knows
+	// it.
 	const isDerived =
 		stored?.invitation && identityOfInvitation(stored.invitation.word).word === key.identity.word;
 	if (!stored || isDerived) return undefined;
@@ -68,6 +70,9 @@ export async function stagedKey({invited, staging}: JoinPlan): Promise<CheckedKe
 	});
 }
 
-/** Whether an earlier attempt has redeemed the invitation, which is the only way for a staged key to get a nick. */
+/**
+ * Whether an earlier attempt has redeemed the invitation, which is the only way for a staged key to get a
+ * nick.
+ */
 const hasStagedKeyRedeemed = async (plan: JoinPlan): Promise<boolean> =>
 	hasIdentity(plan.staging.path) && (await stagedKey(plan)).profile.nick !== null;

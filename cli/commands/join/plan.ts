@@ -76,8 +76,8 @@ export async function planJoin(invited: DecodedInvitation, flags: Flags): Promis
 }
 
 /**
- * Returns the known configuration if an invitation has other addresses. The certificate does not make those trustworthy,
- * because every backup has its key, and neither does an outage at the known ones.
+ * Returns the known configuration if an invitation has other addresses. The certificate does not make those
+ * trustworthy, because every backup has its key, and neither does an outage at the known ones.
  */
 function findHome(given: ClusterConfig, known?: ClusterConfig): ClusterConfig | undefined {
 	if (known?.replicas[0]?.certificate === undefined) return undefined;
@@ -95,7 +95,9 @@ export function refuseOthersFolder({context: {flags, folder}, invited, stored}: 
 	);
 }
 
-/** Returns the folder that --chat names: a new one, one of this chat, or a damaged one, which joining repairs. */
+/**
+ * Returns the folder that --chat names: a new one, one of this chat, or a damaged one, which joining repairs.
+ */
 function namedFolder(name: string, cluster: ClusterConfig): ChatFolder {
 	if (isDerivedName(name))
 		throw new UsageError('--chat: names of 16 hex digits are reserved; choose another');

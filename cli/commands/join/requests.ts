@@ -90,7 +90,9 @@ const unansweredError = ({store}: Client, {exitCode}: UserError): UserError =>
 		exitCode,
 	);
 
-/** Redeems a link. If it has lied about whose it is, removes the device again and rejects with a UserError. */
+/**
+ * Redeems a link. If it has lied about whose it is, removes the device again and rejects with a UserError.
+ */
 async function addDevice(client: Client, nick: string): Promise<OpenFailure | undefined> {
 	const name = hostname()
 		.replaceAll(/[^\w.-]/g, '')
@@ -105,8 +107,9 @@ async function addDevice(client: Client, nick: string): Promise<OpenFailure | un
 }
 
 /**
- * Presents a key with the invitation, without redeeming it. A welcome from an up-to-date replica decides at once.
- * Otherwise the most common answer does, and a denial wins a tie. Rejects with a UserError unless it is a welcome.
+ * Presents a key with the invitation, without redeeming it. A welcome from an up-to-date replica decides at
+ * once. Otherwise the most common answer does, and a denial wins a tie. Rejects with a UserError unless it is
+ * a welcome.
  */
 export async function checkKey(
 	{cluster, invitation}: DecodedInvitation,
@@ -128,8 +131,8 @@ export async function checkKey(
 }
 
 /**
- * Returns the latest of the profiles, unless one denial is at least as common, which is then thrown. Any other refusal,
- * such as that of a replica that is catching up, says nothing about the key.
+ * Returns the latest of the profiles, unless one denial is at least as common, which is then thrown. Any
+ * other refusal, such as that of a replica that is catching up, says nothing about the key.
  */
 function mostCommonAnswer(profiles: readonly Profile[], failures: readonly UserError[]): Profile {
 	const refusals = failures.filter(({exitCode}) => exitCode !== exitCodes.unreachable);

@@ -40,8 +40,8 @@ const schema = v.object({
 type Saved = v.InferOutput<typeof schema>;
 
 /**
- * `paxos-chat notify PROGRAM [ARGUMENT…]`: calls a program for each message that would ring in this device's window, and
- * about long outages, which `clock` measures.
+ * `paxos-chat notify PROGRAM [ARGUMENT…]`: calls a program for each message that would ring in this device's
+ * window, and about long outages, which `clock` measures.
  */
 export async function notifyOfMessages(
 	command: readonly string[],

@@ -4,7 +4,10 @@ import {type Notification, pausesMs} from '../../../source/screen/notification-q
 
 /** A shorter outage is not worth a call. */
 export const outageMs = 300_000;
-/** An outage ends once the chat has worked for this long, because a new connection may look healthy for a moment. */
+/**
+ * An outage ends once the chat has worked for this long, because a new connection may look healthy for a
+ * moment.
+ */
 export const settleMs = 5000;
 
 type OutageCallsOptions = {
@@ -18,8 +21,8 @@ type OutageCallsOptions = {
 };
 
 /**
- * Makes one call after `outageMs` without a working chat, and one when that outage has ended. A failed call is repeated
- * only for as long as it is true. Time in which the machine sleeps does not count.
+ * Makes one call after `outageMs` without a working chat, and one when that outage has ended. A failed call
+ * is repeated only for as long as it is true. Time in which the machine sleeps does not count.
  */
 export class OutageCalls {
 	readonly #options: OutageCallsOptions;

@@ -17,8 +17,8 @@ import {ConversationFile} from '../../saved/conversation-file.ts';
 import {IgnoredFile} from '../../saved/ignored-file.ts';
 
 /**
- * Returns a function that picks the messages that would ring in this device's window, by the rooms, levels and ignored
- * people in `directory`. It reads those at most once a second.
+ * Returns a function that picks the messages that would ring in this device's window, by the rooms, levels
+ * and ignored people in `directory`. It reads those at most once a second.
  */
 export function ringingOn({store, cluster}: Client, directory: string) {
 	const conversations = new ConversationFile(join(directory, 'state.json'), store.correspondents);
@@ -44,7 +44,8 @@ export function ringingOn({store, cluster}: Client, directory: string) {
 		};
 		const state = withReadElsewhere(withRenames(opened, input), input);
 		const isEdited = ({lastEdit = 0, position}: ChatMessage) => lastEdit > position;
-		// A window limits the rooms that others can open, so each conversation is judged as if it were the only one.
+		// A window limits the rooms that others can open, so each conversation is judged as if it were the only
+		// one.
 		const groups = Map.groupBy(all, each => conversationOf(each, state));
 		const ringing = new Set(
 			[...groups.values()].flatMap(group => {

@@ -37,9 +37,9 @@ export const isSamePath = (one: string, other: string): boolean =>
 class AlreadyRestored extends UserError {}
 
 /**
- * Does the work of `restore --replace`. Resolves with undefined if it repeats the restore that has made the chat in DATA.
- * Rejects with a UserError if a replica answers, if the source is damaged, or if only the options are new. In these
- * cases, nothing is changed.
+ * Does the work of `restore --replace`. Resolves with undefined if it repeats the restore that has made the
+ * chat in DATA. Rejects with a UserError if a replica answers, if the source is damaged, or if only the
+ * options are new. In these cases, nothing is changed.
  */
 export async function restoreInPlace(
 	options: RestoreOptions & {readonly cluster: ClusterConfig},
@@ -76,7 +76,10 @@ export async function restoreInPlace(
 	});
 }
 
-/** Rejects if the chat in DATA was restored from this log, or is itself the source and has not run since its restore. */
+/**
+ * Rejects if the chat in DATA was restored from this log, or is itself the source and has not run since its
+ * restore.
+ */
 async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: string): Promise<void> {
 	const {source, id} = options;
 	const origin = await readOrigin(data);
@@ -97,8 +100,8 @@ async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: str
 }
 
 /**
- * Returns a function that rejects with a UserError if a replica answers at one of the places, since it may still accept
- * messages. It asks each address once, with the certificate of each configuration.
+ * Returns a function that rejects with a UserError if a replica answers at one of the places, since it may
+ * still accept messages. It asks each address once, with the certificate of each configuration.
  */
 function liveChatGuard(configurations: readonly ClusterConfig[]) {
 	const asked = new Set<string>();

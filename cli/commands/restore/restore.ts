@@ -159,7 +159,10 @@ function explainLockOut(
 	return `${recovery} with --replace --force; otherwise ${renewal}have members put the new "certificate" into their cluster.json`;
 }
 
-/** Returns the numbered steps that start the new cluster. `ranHere` are the replicas that this machine has run. */
+/**
+ * Returns the numbered steps that start the new cluster. `ranHere` are the replicas that this machine has
+ * run.
+ */
 async function nextSteps(
 	{replicas, founders}: RestoredChat,
 	ranHere: readonly ReplicaId[],

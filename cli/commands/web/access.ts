@@ -31,8 +31,8 @@ export type WebAccess = {
 };
 
 /**
- * Decides on the link. Its terms are the previous ones, unless those were revoked, have expired, or have another
- * --expires. Only with --keep-link is its key the previous one too.
+ * Decides on the link. Its terms are the previous ones, unless those were revoked, have expired, or have
+ * another --expires. Only with --keep-link is its key the previous one too.
  */
 export async function accessTo(context: Context): Promise<WebAccess> {
 	const {cluster, flags} = context;
@@ -66,7 +66,9 @@ export async function accessTo(context: Context): Promise<WebAccess> {
 	return {...invited(link.word), ...(cluster.isPersonal && {credentials: guest}), findEnd};
 }
 
-/** Returns the link to a chat that admits only this account, to which a browser cannot prove that it belongs. */
+/**
+ * Returns the link to a chat that admits only this account, to which a browser cannot prove that it belongs.
+ */
 function personalLink(context: Context, cluster: string | null): WebLink {
 	const previous = previousLink(context);
 	const isCurrent = previous?.listedExpiry === null && (cluster === null || cluster === previous.cluster);
@@ -85,7 +87,8 @@ async function invitedLink(context: Context): Promise<WebLink> {
 	if (before.some(expiry => expiry === stored?.listedExpiry)) {
 		const previous = previousLink(context);
 		if (previous) return previous;
-		// The log revokes by name only, which would also hit a person of that name, and the links of other operators.
+		// The log revokes by name only, which would also hit a person of that name, and the links of other
+		// operators.
 		if (holders?.owner === 'nobody' && before.length === 1)
 			await administer(context, viewersName, {type: 'revoke'});
 		else

@@ -1,4 +1,7 @@
-/** Answers a viewer's questions about the time before its stream: the latest messages of a room, and which messages have changed. */
+/**
+ * Answers a viewer's questions about the time before its stream: the latest messages of a room, and which
+ * messages have changed.
+ */
 import type {Client} from '../../../source/chat/client/client.ts';
 import {readAll} from '../../../source/chat/client/reading/log-reads.ts';
 import {encodeMessagePage} from '../../../source/chat/model/protocol/client-codec.ts';
@@ -42,7 +45,10 @@ export async function answerHistory(client: Client, query: URLSearchParams): Pro
 	return JSON.stringify(encodeMessagePage({...range, messages, isLive: true}));
 }
 
-/** Returns the event that passes on the public edits, deletions and reactions among new messages, if there are any. */
+/**
+ * Returns the event that passes on the public edits, deletions and reactions among new messages, if there are
+ * any.
+ */
 export function amendmentsEvent(all: readonly ChatMessage[]): string | undefined {
 	const messages = all.filter(each => isAmendment(each) && !isPrivate(each) && !isLoad(each));
 	const range = {after: all[0]!.position - 1, end: all.at(-1)!.position, messages, isLive: true};

@@ -19,13 +19,15 @@ export type WebServerOptions = {
 	/** The contents of the built playground.html. */
 	readonly page: string;
 	/**
-	 * The access key, or null to allow everyone. Viewers must send it, or its `viewerProof`, as a query parameter's
-	 * name. Requests wait for it.
+	 * The access key, or null to allow everyone. Viewers must send it, or its `viewerProof`, as a query
+	 * parameter's name. Requests wait for it.
 	 */
 	readonly key: string | null | Promise<string | null>;
 	/** Returns the initial state, which is sent to each new viewer before any updates. */
 	readonly begin: () => string;
-	/** Returns the id of the cluster, by which a page knows whether its earlier messages belong to this chat. */
+	/**
+	 * Returns the id of the cluster, by which a page knows whether its earlier messages belong to this chat.
+	 */
 	readonly clusterId?: () => string | undefined;
 	/** See `answerHistory`. */
 	readonly history?: (query: URLSearchParams) => Promise<string | undefined>;
@@ -34,9 +36,15 @@ export type WebServerOptions = {
 };
 
 const maxConnections = 1000;
-/** A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current state. */
+/**
+ * A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current
+ * state.
+ */
 const maxUnreadBytes = 4_194_304;
-/** The interval of the comments that keep proxies from closing an idle stream, and let the page notice silence. */
+/**
+ * The interval of the comments that keep proxies from closing an idle stream, and let the page notice
+ * silence.
+ */
 const heartbeatMs = 5000;
 
 /**
@@ -153,7 +161,10 @@ export class WebServer {
 			);
 	}
 
-	/** Finds the key or its proof by its length, because mail programs and messengers add their own parameters to links. */
+	/**
+	 * Finds the key or its proof by its length, because mail programs and messengers add their own parameters
+	 * to links.
+	 */
 	#isAllowed(query: string, key: string | null): boolean {
 		if (key === null) return true;
 		const accepted = [key, viewerProof(key, this.#port, this.#challenge)].map(text => Buffer.from(text));

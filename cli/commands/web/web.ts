@@ -100,7 +100,10 @@ export async function web(flags: Flags): Promise<number> {
 	}
 }
 
-/** Listens on `port`. For port 0, it prefers the one that the system chose last time, so that a kept link stays the same. */
+/**
+ * Listens on `port`. For port 0, it prefers the one that the system chose last time, so that a kept link
+ * stays the same.
+ */
 async function listen(server: WebServer, {host, port}: Address, context: Context): Promise<number> {
 	if (port !== 0) return server.listen(host, port);
 	return server.listen(host, readPort(context)).catch(() => server.listen(host, 0));

@@ -9,7 +9,9 @@ import {type TextStyle, themes} from '../../../source/screen/text/theme.ts';
 /** Provides the theme and the ASCII-only flag to all components. */
 export const StyleContext = createContext({theme: themes.dark, isAscii: false});
 
-/** One row of styled text. It is one string, because Ink composes nested `Text` elements anew for every frame. */
+/**
+ * One row of styled text. It is one string, because Ink composes nested `Text` elements anew for every frame.
+ */
 export const TextRow = memo(({row}: {readonly row: Row}) => {
 	const {theme, isAscii} = use(StyleContext);
 	const parts = mergeSpans(row).map(({text, tone, link}) =>

@@ -25,8 +25,8 @@ export const startsLikeReply = (input: string): boolean =>
 	/^[\da-f:/]*(?:\u0007|\u001b|$)/i.test(input.slice(replyStart.length));
 
 /**
- * Guesses the background from `COLORFGBG`, whose last field is an index into the 16-colour palette. As in Vim,
- * 7 and 9 to 15 count as light.
+ * Guesses the background from `COLORFGBG`, whose last field is an index into the 16-colour palette. As in
+ * Vim, 7 and 9 to 15 count as light.
  */
 export const backgroundOfEnvironment = ({COLORFGBG = ''}: Readonly<NodeJS.ProcessEnv>): Background =>
 	/;(?:7|9|1[0-5])$/.test(COLORFGBG) ? 'light' : 'dark';

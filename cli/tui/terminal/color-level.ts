@@ -7,8 +7,8 @@ export type ColorLevel = 1 | 2 | 3;
 const trueColorTerminals = /^(?:alacritty|contour|foot|rio|wezterm)\b|-(?:direct|ghostty|kitty|truecolor)\b/;
 
 /**
- * Returns the level of a terminal, which is at least 1: at level 0, chalk would drop bold and inverse too. Whether
- * colour is used at all is up to the theme.
+ * Returns the level of a terminal, which is at least 1: at level 0, chalk would drop bold and inverse too.
+ * Whether colour is used at all is up to the theme.
  */
 export function colorLevelOf(environment: Readonly<NodeJS.ProcessEnv>): ColorLevel {
 	const {COLORTERM = '', FORCE_COLOR = '', TERM = '', TERM_PROGRAM} = environment;
@@ -19,8 +19,9 @@ export function colorLevelOf(environment: Readonly<NodeJS.ProcessEnv>): ColorLev
 }
 
 /**
- * Runs `load`, which must be the first to import Ink and chalk, and gives them the terminal's level. chalk reads
- * FORCE_COLOR once, when it is loaded, and prefers it to the command line and to its own list of terminals.
+ * Runs `load`, which must be the first to import Ink and chalk, and gives them the terminal's level. chalk
+ * reads FORCE_COLOR once, when it is loaded, and prefers it to the command line and to its own list of
+ * terminals.
  */
 export async function withColorLevel<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
 	const {FORCE_COLOR} = process.env;

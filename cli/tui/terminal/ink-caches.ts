@@ -7,8 +7,9 @@ const rememberRows = <Result>(compute: (row: string) => Result): ((row: string) 
 	rememberTexts(compute, {maxCount: 1000, maxLength: 4000});
 
 /**
- * For every frame, Ink sanitizes, measures, tokenizes and composes every row anew. This table has, by the name under
- * which Ink imports a module and by export, a function that turns the original into a faster one that draws the same.
+ * For every frame, Ink sanitizes, measures, tokenizes and composes every row anew. This table has, by the
+ * name under which Ink imports a module and by export, a function that turns the original into a faster one
+ * that draws the same.
  */
 export const inkCaches = {
 	'./output.js': {default: withLineCache},

@@ -11,8 +11,8 @@ type Grid = {
 };
 
 /**
- * Returns a grid that lets `InkGrid` compose only the lines that have changed since the previous frame and need it. It
- * cannot clip, so no box may set `overflow`.
+ * Returns a grid that lets `InkGrid` compose only the lines that have changed since the previous frame and
+ * need it. It cannot clip, so no box may set `overflow`.
  */
 export function withLineCache(InkGrid: new (size: Size) => Grid): new (size: Size) => Grid {
 	let previous = new Map<string, string>();
@@ -53,10 +53,16 @@ export function withLineCache(InkGrid: new (size: Size) => Grid): new (size: Siz
 	};
 }
 
-/** Matches a character without a width, which Ink drops or widens, unless it is a mark on the character before it. */
+/**
+ * Matches a character without a width, which Ink drops or widens, unless it is a mark on the character before
+ * it.
+ */
 const invisible = /^\p{M}|[\p{Cc}\p{Cf}\p{Cs}\p{Cn}\p{Default_Ignorable_Code_Point}]/u;
 
-/** Joins the texts of a line, each of which ends its own styles. Returns undefined if only Ink can compose them. */
+/**
+ * Joins the texts of a line, each of which ends its own styles. Returns undefined if only Ink can compose
+ * them.
+ */
 function concatenate(writes: readonly Write[]): string | undefined {
 	let line = '';
 	let column = 0;

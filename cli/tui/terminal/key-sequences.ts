@@ -4,7 +4,9 @@
  */
 import type {Key} from '../../../source/screen/key-names.ts';
 
-/** The bits of a sequence's modifier parameter, which is sent plus one. Caps Lock and Num Lock are ignored. */
+/**
+ * The bits of a sequence's modifier parameter, which is sent plus one. Caps Lock and Num Lock are ignored.
+ */
 const shift = 1;
 const alt = 2;
 const ctrl = 4;

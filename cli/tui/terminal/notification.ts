@@ -17,8 +17,8 @@ const nameVariables = [
 ];
 
 /**
- * OSC 777 cannot escape its separator, and WezTerm ends even the last field at one. The Greek question mark looks the
- * same.
+ * OSC 777 cannot escape its separator, and WezTerm ends even the last field at one. The Greek question mark
+ * looks the same.
  */
 const toField = (text: string): string => text.replaceAll(';', '\u037e');
 

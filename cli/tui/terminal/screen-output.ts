@@ -13,13 +13,14 @@ const exitAlternateScreen = '\u001b[?1049l';
  */
 const resetScreen = '\u000f\u001b(B\u001b[4l\u001b[r\u001b[?6l\u001b[m\u001b[H\u001b[J';
 /**
- * Auto-wrap is off while a frame is drawn, so that unexpectedly wide text cannot shift the rows below. It is on
- * between frames, because a killed process restores nothing.
+ * Auto-wrap is off while a frame is drawn, so that unexpectedly wide text cannot shift the rows below. It is
+ * on between frames, because a killed process restores nothing.
  */
 const autoWrap = {off: '\u001b[?7l', on: '\u001b[?7h'} as const;
 /**
- * The kitty keyboard protocol, with unambiguous escape codes and alternate keys, which identify the physical key on
- * non-Latin layouts; see `key-sequences.ts`. Ink would wait only 200 ms for the terminal to say that it has it.
+ * The kitty keyboard protocol, with unambiguous escape codes and alternate keys, which identify the physical
+ * key on non-Latin layouts; see `key-sequences.ts`. Ink would wait only 200 ms for the terminal to say that
+ * it has it.
  */
 const kittyKeyboard = {query: '\u001b[?u', on: '\u001b[>5u', off: '\u001b[<u'} as const;
 
@@ -29,8 +30,8 @@ const singleMode = /^\u001b\[[?<>][\d;]*[a-z]$/;
 /**
  * Wraps the terminal stream that Ink writes to. Ink draws rows sequentially and trusts its own character
  * widths, but terminals disagree on those. The wrapper therefore draws each changed row at an absolute
- * position, and repositions the cursor after any text of uncertain width. `kittyReply` resolves if the terminal
- * answers the query for the kitty keyboard protocol.
+ * position, and repositions the cursor after any text of uncertain width. `kittyReply` resolves if the
+ * terminal answers the query for the kitty keyboard protocol.
  */
 export function screenOutput(terminal: NodeJS.WriteStream, kittyReply?: Promise<void>): NodeJS.WriteStream {
 	let isAlternate = false;

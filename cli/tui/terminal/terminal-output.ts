@@ -33,7 +33,9 @@ function drop(_data: unknown, encoding?: unknown, done?: unknown): boolean {
 	return true;
 }
 
-/** Returns the size of the window. Serial lines and some containers report 0x0, for which 80x24 is assumed. */
+/**
+ * Returns the size of the window. Serial lines and some containers report 0x0, for which 80x24 is assumed.
+ */
 export const terminalSize = (): {readonly columns: number; readonly rows: number} => ({
 	columns: process.stdout.columns || 80,
 	rows: process.stdout.rows || 24,

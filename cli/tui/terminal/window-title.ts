@@ -19,7 +19,10 @@ export class WindowTitle {
 		this.#shown = title;
 	}
 
-	/** Restores the earlier title. A terminal without a title stack is left with an empty one, and so its default. */
+	/**
+	 * Restores the earlier title. A terminal without a title stack is left with an empty one, and so its
+	 * default.
+	 */
 	restore(): void {
 		if (this.#shown !== null) this.#write(setTitle('') + restoreTitle);
 		this.#shown = null;

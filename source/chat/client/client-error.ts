@@ -12,8 +12,8 @@ import {exitCodes} from '../../common/exit-codes.ts';
  * - `refused`: the chat refused this request. `denial`, if set, names the rule, such as `nameTaken`.
  * - `sessionLost`: the session lost track of the message, for example because it expired. The next message
  *   starts afresh.
- * - `unanswered`: three attempts to read have each lost their connection, or gone unanswered for `readTimeoutMs`, by
- *   default 10 seconds.
+ * - `unanswered`: three attempts to read have each lost their connection, or gone unanswered for
+ *   `readTimeoutMs`, by default 10 seconds.
  * - `withdrawn`: the user canceled the message in the TUI before it was sent.
  */
 export type ClientErrorCode =
@@ -26,7 +26,9 @@ export type ClientErrorCode =
 	| 'unanswered'
 	| 'withdrawn';
 
-/** The error with which a client's promises reject. Programs decide by `code`, and the message is for people. */
+/**
+ * The error with which a client's promises reject. Programs decide by `code`, and the message is for people.
+ */
 export class ClientError extends UserError {
 	readonly code: ClientErrorCode;
 

@@ -33,7 +33,8 @@ import {Ticker} from './ticker.ts';
  * replicas. This class only connects the parts that own the state:
  *
  * - `Failover` keeps a connection to a healthy replica.
- * - Each `Session` turns its user's calls into requests, which `RequestsInFlight` sends until they are answered.
+ * - Each `Session` turns its user's calls into requests, which `RequestsInFlight` sends until they are
+ *   answered.
  * - `Subscription`, `LogReads` and `Profiles` receive new messages, older messages and the users' names.
  * - `FreshStart` finds the first new message for a subscription from `'now'`.
  * - `Outbox` keeps unacknowledged messages across restarts.
@@ -63,7 +64,10 @@ export class Client {
 	/** The highest position of this client's own messages. */
 	#acknowledgedPosition = 0;
 	#closeError: ClientError | null = null;
-	/** The reads of `#readPrivateMessages`, by the credentials of a gateway's user, or by this client for its own. */
+	/**
+	 * The reads of `#readPrivateMessages`, by the credentials of a gateway's user, or by this client for its
+	 * own.
+	 */
 	readonly #privateReads = new WeakMap<object, Promise<unknown>>();
 
 	constructor(options: ClientOptions) {
@@ -154,8 +158,8 @@ export class Client {
 	}
 
 	/**
-	 * Creates the session in which the user writes. It uses the person's current nick, and follows it when any of
-	 * their devices changes it. `nick` applies if the person has no name yet.
+	 * Creates the session in which the user writes. It uses the person's current nick, and follows it when any
+	 * of their devices changes it. `nick` applies if the person has no name yet.
 	 */
 	userSession(nick: string, options?: SessionOptions): Session {
 		this.#userSession = this.session(nick, options);
@@ -179,8 +183,8 @@ export class Client {
 	}
 
 	/**
-	 * The id of the cluster that this client's positions belong to; a restored or refounded chat has a new one. It
-	 * is known by the time a replica that is not empty accepts the client, and never changes.
+	 * The id of the cluster that this client's positions belong to; a restored or refounded chat has a new one.
+	 * It is known by the time a replica that is not empty accepts the client, and never changes.
 	 */
 	get clusterId(): string | undefined {
 		return this.#failover.selector.clusterId;
@@ -192,8 +196,8 @@ export class Client {
 	}
 
 	/**
-	 * Resolves with the user's profile once a replica has accepted the client. Rejects with a ClientError if the
-	 * client is closed or denied access before that.
+	 * Resolves with the user's profile once a replica has accepted the client. Rejects with a ClientError if
+	 * the client is closed or denied access before that.
 	 */
 	async untilProfile(): Promise<Profile> {
 		return this.store.profile ?? this.#unlessClosed(() => this.#profiles.next());
@@ -229,8 +233,8 @@ export class Client {
 	}
 
 	/**
-	 * Submits an administrative change, such as inviting or revoking `nick`, which requires the cluster secret in
-	 * the credentials, or a change to the user's own devices. Resolves with undefined once the change is
+	 * Submits an administrative change, such as inviting or revoking `nick`, which requires the cluster secret
+	 * in the credentials, or a change to the user's own devices. Resolves with undefined once the change is
 	 * applied, or with the reason it failed.
 	 */
 	administer(change: AdminChange | DeviceChange, nick: string): Promise<OpenFailure | undefined> {
@@ -252,7 +256,9 @@ export class Client {
 		this.#subscription?.addLoads();
 	}
 
-	/** Publishes this user's read positions. The highest position per room wins; the store merges all devices. */
+	/**
+	 * Publishes this user's read positions. The highest position per room wins; the store merges all devices.
+	 */
 	setReadMarks(marks: ReadMarks): void {
 		// A replica would close the connection. Groups go by their `groupKey`.
 		const valid = marks.filter(([room]) => checkedNamePattern.test(room));
@@ -327,8 +333,8 @@ export class Client {
 	/**
 	 * Reads all private messages once for each user, without keeping them. The next call repeats a failed read.
 	 *
-	 * That is slow in a very long log. It precedes the first message to a name that may have changed hands, which
-	 * is every name once `maxGivenUp` is exceeded, or if the chat was restored under log version 20.
+	 * That is slow in a very long log. It precedes the first message to a name that may have changed hands,
+	 * which is every name once `maxGivenUp` is exceeded, or if the chat was restored under log version 20.
 	 */
 	#readPrivateMessages(user: object): Promise<unknown> {
 		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;

@@ -1,7 +1,9 @@
 import {steadyTime} from '../../common/steady-time.ts';
 import type {Clock} from '../../replication/index.ts';
 
-/** The real clock. Unlike a replica's timers, a client's keep the process alive, because its sockets do not. */
+/**
+ * The real clock. Unlike a replica's timers, a client's keep the process alive, because its sockets do not.
+ */
 export const systemClock: Clock = {
 	now: () => performance.now(),
 	time: steadyTime,

@@ -42,7 +42,10 @@ class UnknownPersonError extends UserError {
 	}
 }
 
-/** Returns the context of the person in a folder. Throws an UnknownPersonError if their key cannot be examined. */
+/**
+ * Returns the context of the person in a folder. Throws an UnknownPersonError if their key cannot be
+ * examined.
+ */
 export const contextIn = (folder: ChatFolder, cluster: ClusterConfig): ChatContext => ({
 	name: attempt(() => pathExists(folder.config)) ? folder.name : addressNameOf(cluster),
 	cluster,
@@ -51,8 +54,9 @@ export const contextIn = (folder: ChatFolder, cluster: ClusterConfig): ChatConte
 });
 
 /**
- * Like `resolveChat`, for a caller that does not depend on which key is the user's, because it acts by the secret or
- * brings a key of its own. If that is unknown, the result is the context of an account that has not joined the chat.
+ * Like `resolveChat`, for a caller that does not depend on which key is the user's, because it acts by the
+ * secret or brings a key of its own. If that is unknown, the result is the context of an account that has not
+ * joined the chat.
  */
 export function resolveChatForAnyKey(cluster: ClusterConfig, origin: ConfigOrigin): ChatContext {
 	try {
@@ -87,8 +91,9 @@ export const hasLostKey = ({folder, identityDirectory}: ChatContext): boolean =>
 	identityDirectory === folder.path && !hasIdentity(folder.path);
 
 /**
- * Returns the folder that a configuration comes from. Any other configuration means the account's own folder for
- * the chat, so that nobody turns into their bot. Until the account joins, that folder is named after the chat's id.
+ * Returns the folder that a configuration comes from. Any other configuration means the account's own folder
+ * for the chat, so that nobody turns into their bot. Until the account joins, that folder is named after the
+ * chat's id.
  */
 function findFolder(cluster: ClusterConfig, {config, hasSecret}: ConfigOrigin): ChatFolder {
 	const {matches, failure} = searchFolders(cluster);
@@ -97,7 +102,8 @@ function findFolder(cluster: ClusterConfig, {config, hasSecret}: ConfigOrigin): 
 		matches.find(folder => config !== undefined && resolve(folder.config) === resolve(config)) ??
 		matches.find(({stored}) => word !== undefined && stored.invitation?.word === word);
 	if (named) return named;
-	// A folder that cannot be examined may be the right one. The secret and a personal chat admit the default identity anyway.
+	// A folder that cannot be examined may be the right one. The secret and a personal chat admit the default
+	// identity anyway.
 	const doubt = hasSecret || (cluster.isPersonal && word === undefined) ? undefined : failure;
 	// A file with an invitation is a copy from one particular folder, such as a bot's.
 	if (doubt && word !== undefined && config !== undefined) throw doubt;
@@ -149,25 +155,36 @@ function searchFolders(cluster: ClusterConfig): {
 	return {matches: matches.sort((one, other) => Number(one.isSeparate) - Number(other.isSeparate)), failure};
 }
 
-/** Lists the joined folders of a chat that can be examined, with their configurations, the account's own first. */
+/**
+ * Lists the joined folders of a chat that can be examined, with their configurations, the account's own
+ * first.
+ */
 export const foldersOf = (cluster: ClusterConfig): readonly JoinedFolder[] => searchFolders(cluster).matches;
 
 /** Returns the text of a folder's configuration, or '' if it has none. Throws if that cannot be read. */
 const readStoredText = ({path, config}: ChatFolder): string =>
 	isPresent(path) && pathExists(config) ? readConfigFile(config) : '';
 
-/** Returns a folder's configuration, or undefined if it is missing or damaged. Throws if it cannot be read. */
+/**
+ * Returns a folder's configuration, or undefined if it is missing or damaged. Throws if it cannot be read.
+ */
 export function readStoredConfig(folder: ChatFolder): ClusterConfig | undefined {
 	const text = readStoredText(folder);
 	return attempt(() => parseConfig(text, folder.config));
 }
 
-/** Creates the folder, if possible, before its person may claim a nick, so that a later `join` keeps their key. */
+/**
+ * Creates the folder, if possible, before its person may claim a nick, so that a later `join` keeps their
+ * key.
+ */
 export function keepFolder({folder, isStandIn}: ChatContext): void {
 	if (!isStandIn) attempt(() => createUserDirectory(folder.path));
 }
 
-/** Whether the account has used a chat through a configuration outside the folders, and has not joined it since. */
+/**
+ * Whether the account has used a chat through a configuration outside the folders, and has not joined it
+ * since.
+ */
 export function isOpenedElsewhere(cluster: ClusterConfig): boolean {
 	const {path} = chatNamed(chatIdOf(cluster));
 	return isPresent(path) && !hasIdentity(path);
@@ -188,8 +205,8 @@ function chatIdOf({replicas, listed = replicas}: ClusterConfig): string {
 }
 
 /**
- * Returns the folder that holds a new key for `target` until the chat has accepted it for the invitation with the secret
- * `word`. It has no configuration, so no command can select it.
+ * Returns the folder that holds a new key for `target` until the chat has accepted it for the invitation with
+ * the secret `word`. It has no configuration, so no command can select it.
  */
 export const stagingFolder = (cluster: ClusterConfig, word: string, target: ChatFolder): ChatFolder =>
 	chatNamed(`.joining-${shortHash(chatIdOf(cluster) + word + target.name)}`);
@@ -198,8 +215,8 @@ export const isSameChat = (one: ClusterConfig, other: ClusterConfig): boolean =>
 	chatIdOf(one) === chatIdOf(other);
 
 /**
- * Whether a folder is known to be another chat's. Even a damaged configuration may still show its certificate. Throws
- * if the configuration cannot be read.
+ * Whether a folder is known to be another chat's. Even a damaged configuration may still show its
+ * certificate. Throws if the configuration cannot be read.
  */
 export function holdsOtherChat(folder: ChatFolder, cluster: ClusterConfig): boolean {
 	const text = readStoredText(folder);
@@ -232,8 +249,8 @@ export function unusedFolder(cluster: ClusterConfig): ChatFolder {
 }
 
 /**
- * Returns the path of the cached replica list of a cluster joined by invitation. Other clusters keep the list in
- * DATA, because a new cluster may reuse the same addresses.
+ * Returns the path of the cached replica list of a cluster joined by invitation. Other clusters keep the list
+ * in DATA, because a new cluster may reuse the same addresses.
  */
 export const rememberedPath = ({cluster: {invitation}, folder}: ChatContext): string | undefined =>
 	invitation && attempt(() => followLinks(join(folder.path, `replicas-${invitation.cluster}.json`)));

@@ -6,8 +6,8 @@ import {isSameChat} from './chat-folder.ts';
 import {type ConfigChoice, chooseConfig, defaultChat} from './config-path.ts';
 
 /**
- * Throws a UserError if only the working directory has chosen `cluster`, and the default is another chat. `advise` says
- * how to choose between ./cluster.json and the chat with that name.
+ * Throws a UserError if only the working directory has chosen `cluster`, and the default is another chat.
+ * `advise` says how to choose between ./cluster.json and the chat with that name.
  */
 export function refuseTwoChats(
 	cluster: ClusterConfig,
@@ -22,8 +22,9 @@ export function refuseTwoChats(
 }
 
 /**
- * Reads and validates cluster.json. The default path is the one that `paxos-chat` would use in this directory. Throws a
- * UserError with exit code 2 that names the invalid value, or if ./cluster.json and the default are different chats.
+ * Reads and validates cluster.json. The default path is the one that `paxos-chat` would use in this
+ * directory. Throws a UserError with exit code 2 that names the invalid value, or if ./cluster.json and the
+ * default are different chats.
  */
 export function readChosenConfig(path?: string): ClusterConfig {
 	if (path !== undefined) return readConfig(path);

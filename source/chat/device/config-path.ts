@@ -10,7 +10,9 @@ import {attempt, lookupError, unlessInaccessible, withPath} from '../../common/s
 import {builtInConfigPath} from '../../program/installation.ts';
 import {programName} from '../../program/program-name.ts';
 
-/** The paths of the folder that holds everything this device keeps about one chat, and of its configuration. */
+/**
+ * The paths of the folder that holds everything this device keeps about one chat, and of its configuration.
+ */
 export type ChatFolder = {readonly name: string; readonly path: string; readonly config: string};
 
 const chatsPath = () => join(userDirectory('DATA'), 'chats');
@@ -21,7 +23,10 @@ export function chatNamed(name: string): ChatFolder {
 	return {name, path, config: join(path, 'cluster.json')};
 }
 
-/** Whether the user has a directory for keys and chats. Throws like `isPresent`, also for a broken link above it. */
+/**
+ * Whether the user has a directory for keys and chats. Throws like `isPresent`, also for a broken link above
+ * it.
+ */
 function hasUserDirectory(): boolean {
 	refuseBrokenLinkAbove(userDirectory('DATA'));
 	return isPresent(userDirectory('DATA'));
@@ -42,7 +47,10 @@ export const joinedChats = (): readonly ChatFolder[] =>
 /** Whether a folder has a configuration. Throws like `pathExists`. */
 const isJoined = ({path, config}: ChatFolder): boolean => [chatsPath(), path, config].every(pathExists);
 
-/** Returns a joined chat. Throws a UserError that lists the chats if the name is unknown, or else like `pathExists`. */
+/**
+ * Returns a joined chat. Throws a UserError that lists the chats if the name is unknown, or else like
+ * `pathExists`.
+ */
 function joinedChat(name: string): ChatFolder {
 	refuseIgnoredData('chats');
 	const folder = chatNamed(name);
@@ -56,8 +64,9 @@ export const setDefaultChat = (name: string): void =>
 	writeUserFile(defaultChatPath(), `${joinedChat(name).name}\n`);
 
 /**
- * Returns the default chat, even if its folder cannot be examined; undefined if there is none, or if it was deleted.
- * Throws a UserError if the choice cannot be read, unless the whole home folder is closed to this user.
+ * Returns the default chat, even if its folder cannot be examined; undefined if there is none, or if it was
+ * deleted. Throws a UserError if the choice cannot be read, unless the whole home folder is closed to this
+ * user.
  */
 export function defaultChat(): ChatFolder | undefined {
 	refuseIgnoredData('default-chat');
@@ -116,9 +125,9 @@ function wantedByEnvironment(): WantedChat {
 
 /**
  * Chooses the configuration, as kubectl chooses a context: the wanted one, which by default is that of the
- * environment, else ./cluster.json, else that of the default chat, else the built-in one. Throws a UserError if the
- * wanted chat is unknown, if the environment is ambiguous or has an empty name for the chat, or if a failed lookup
- * leaves the choice open.
+ * environment, else ./cluster.json, else that of the default chat, else the built-in one. Throws a UserError
+ * if the wanted chat is unknown, if the environment is ambiguous or has an empty name for the chat, or if a
+ * failed lookup leaves the choice open.
  */
 export function chooseConfig({chat, config} = wantedByEnvironment()): ConfigChoice {
 	if (chat !== undefined) return {config: joinedChat(chat).config, chosenBy: 'chat'};

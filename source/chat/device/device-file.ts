@@ -1,4 +1,7 @@
-/** Keeps a device's files, such as its drafts, from being misread or overwritten by a release that cannot read them. */
+/**
+ * Keeps a device's files, such as its drafts, from being misread or overwritten by a release that cannot read
+ * them.
+ */
 import {hash} from 'node:crypto';
 import {join, parse} from 'node:path';
 import {TooNewError} from '../../common/errors.ts';
@@ -21,8 +24,8 @@ export function refuseNewerFormat(path: string, text: string): void {
 }
 
 /**
- * Durably saves the content of a damaged file beside it, and returns the path of the copy. Its name depends on the
- * content, so no copy replaces another, and repeating the call adds none. Throws the system's error.
+ * Durably saves the content of a damaged file beside it, and returns the path of the copy. Its name depends
+ * on the content, so no copy replaces another, and repeating the call adds none. Throws the system's error.
  */
 export function keepAside(path: string, content: Buffer): string {
 	const {dir, name, ext} = parse(path);

@@ -15,7 +15,9 @@ export const identityPath = (directory: string): string => join(directory, 'iden
 /** Whether a directory holds a key. Throws like `isPresent`. */
 export const hasIdentity = (directory: string): boolean => isPresent(identityPath(directory));
 
-/** Stores another identity in a directory, and keeps the previous one beside it. Throws the system's error. */
+/**
+ * Stores another identity in a directory, and keeps the previous one beside it. Throws the system's error.
+ */
 export function replaceIdentity(directory: string, {word}: Identity): void {
 	const path = identityPath(directory);
 	if (pathExists(path)) writeUserFile(`${path}.${Date.now()}.old`, readFileSync(path));
@@ -25,7 +27,8 @@ export function replaceIdentity(directory: string, {word}: Identity): void {
 /**
  * Reads the user's identity, creating the file if necessary. If it cannot be created, as in a container
  * without a home directory, the identity is derived from the cluster secret or, failing that, is new on every
- * run, and `warn` is told so. Rejects if the file exists but is unusable, or if that is unknown, unless `isAnyKeyFine`.
+ * run, and `warn` is told so. Rejects if the file exists but is unusable, or if that is unknown, unless
+ * `isAnyKeyFine`.
  */
 export async function readIdentity(
 	secret: ClusterSecret | undefined,

@@ -16,9 +16,9 @@ const ownCertificateName = 'irc.pem';
 const watchIntervalMs = 1000;
 
 /**
- * Reads the TLS key and certificate of the IRC gateway and the web server from `irc.pem`, creating a self-signed pair
- * if the file is missing. Users may replace the file with their own, or with a link. Rejects with a UserError if it is
- * invalid.
+ * Reads the TLS key and certificate of the IRC gateway and the web server from `irc.pem`, creating a
+ * self-signed pair if the file is missing. Users may replace the file with their own, or with a link. Rejects
+ * with a UserError if it is invalid.
  */
 export async function ownCertificate(directory = userDirectory('DATA')): Promise<ServerCertificate> {
 	const path = join(directory, ownCertificateName);
@@ -32,9 +32,9 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 }
 
 /**
- * Calls `onRenewed` whenever `irc.pem`, or the file that it links to, differs from the certificate in use, which at
- * first is `initial`. Calls `onError` instead, once for each new problem, if the file is unusable or `onRenewed`
- * throws. Does not keep the process alive.
+ * Calls `onRenewed` whenever `irc.pem`, or the file that it links to, differs from the certificate in use,
+ * which at first is `initial`. Calls `onError` instead, once for each new problem, if the file is unusable or
+ * `onRenewed` throws. Does not keep the process alive.
  */
 export async function watchOwnCertificate(
 	initial: ServerCertificate,

@@ -9,13 +9,17 @@ import {foldName} from '../model/state/rooms.ts';
 import {shortHash} from './chat-folder.ts';
 import {identityPath, readIdentityIn} from './identity-file.ts';
 
-/** A key is stored under its first nick only. Otherwise two nicks would share it once a new chat has forgotten a rename. */
+/**
+ * A key is stored under its first nick only. Otherwise two nicks would share it once a new chat has forgotten
+ * a rename.
+ */
 export type SecondPerson = {readonly firstNick: string; readonly identity: Identity};
 
 /**
- * The keys of the further people that an account has made in one chat, by --nick or through its own IRC gateway. A
- * person's key is derived from the default identity at their first use, so that a copy of `identity` alone still finds it. It is
- * stored then, because their nick and the default identity can both change.
+ * The keys of the further people that an account has made in one chat, by --nick or through its own IRC
+ * gateway. A person's key is derived from the default identity at their first use, so that a copy of
+ * `identity` alone still finds it. It is stored then, because their nick and the default identity can both
+ * change.
  */
 export class SecondPeople {
 	readonly #owner: Identity;
@@ -27,7 +31,10 @@ export class SecondPeople {
 		this.#folder = folder;
 	}
 
-	/** Resolves with the person who owns `nick` since a rename, or else with the one who was first used under it. */
+	/**
+	 * Resolves with the person who owns `nick` since a rename, or else with the one who was first used under
+	 * it.
+	 */
 	async find(nick: string, renames?: Renames): Promise<SecondPerson> {
 		const person = renames?.ownerOf(nick);
 		for (const name of person === undefined ? [] : renames!.nicksOf(nick)) {

@@ -35,8 +35,9 @@ const hasTexts = (directory: string): boolean =>
 	);
 
 /**
- * Returns the directory for everything that the person with this key has typed in a chat. It may not exist yet. It is
- * named after the person, unless a release up to 9368517e has begun it under one of their linked keys.
+ * Returns the directory for everything that the person with this key has typed in a chat. It may not exist
+ * yet. It is named after the person, unless a release up to 9368517e has begun it under one of their linked
+ * keys.
  */
 export function personDirectory(context: Folder, identity: Identity): string {
 	const {path} = context.folder;

@@ -22,7 +22,10 @@ const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, str
 	otherReplica: 'choose another --data',
 });
 
-/** Returns the message of an error, followed by advice if it is the system's, or a `StorageError` of the replica `id`. */
+/**
+ * Returns the message of an error, followed by advice if it is the system's, or a `StorageError` of the
+ * replica `id`.
+ */
 export function explainError(error: unknown, id?: number): string {
 	if (error instanceof StorageError) return `${error.message}: ${storageAdvice(id ?? 'ID')[error.kind]}`;
 	if (isSystemError(error)) return `${describeSystemError(error)}; ${adviceFor(error)}, then try again`;

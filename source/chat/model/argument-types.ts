@@ -89,7 +89,10 @@ export const hostAndPort: ArgumentType<{readonly host: string; readonly port: nu
 	},
 };
 
-/** A file path, without the trailing slash that shell completion adds, because other names are derived from it. */
+/**
+ * A file path, without the trailing slash that shell completion adds, because other names are derived from
+ * it.
+ */
 export const path: ArgumentType<string> = {
 	expected: 'a path',
 	parse: text => (text === '' || text.includes('\0') ? undefined : text.replace(/(?<=[^/])\/+$/, '')),
@@ -103,7 +106,10 @@ export const oneOf = <Text extends string>(
 	parse: text => choices.find(choice => choice === text),
 });
 
-/** An ISO 8601 date with an optional time of day, in local time. Its value is in milliseconds since 1970, or 0 before then. */
+/**
+ * An ISO 8601 date with an optional time of day, in local time. Its value is in milliseconds since 1970, or 0
+ * before then.
+ */
 export const localDate: ArgumentType<number> = {
 	expected: 'a date such as 2026-03-31 or 2026-03-31T14:30, in local time',
 	parse(text) {

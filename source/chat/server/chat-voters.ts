@@ -33,8 +33,8 @@ export class ChatVoters {
 	}
 
 	/**
-	 * The error for a cluster.json whose replicas contradict the voters in the log. The file only tells a new cluster
-	 * how far to grow, and a cluster that has accepted a message has all its voters, or all but one.
+	 * The error for a cluster.json whose replicas contradict the voters in the log. The file only tells a new
+	 * cluster how far to grow, and a cluster that has accepted a message has all its voters, or all but one.
 	 */
 	get configError(): UsageError | undefined {
 		const {f, replicas, listed} = this.#cluster;
@@ -62,13 +62,18 @@ export class ChatVoters {
 		return hasQuorum && !isBehind;
 	}
 
-	/** Like `isUpToDate`, but the leader must be in reach. Without it, a whole majority can lag behind its own votes. */
+	/**
+	 * Like `isUpToDate`, but the leader must be in reach. Without it, a whole majority can lag behind its own
+	 * votes.
+	 */
 	get isUpToDateWithLeader(): boolean {
 		const {active, leader} = this.#replica.voters;
 		return this.isUpToDate && leader !== null && active.includes(leader);
 	}
 
-	/** The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks. */
+	/**
+	 * The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks.
+	 */
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;
 		const {replicasToStart} = this;
@@ -109,7 +114,10 @@ export class ChatVoters {
 		return this.#replica.machine.replicaSet.cluster;
 	}
 
-	/** Whether the cluster has finished bootstrapping: its quorum size exceeds f, or its replica list has changed. */
+	/**
+	 * Whether the cluster has finished bootstrapping: its quorum size exceeds f, or its replica list has
+	 * changed.
+	 */
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;
@@ -117,7 +125,9 @@ export class ChatVoters {
 		return ids.length > 0 && (slot > restoredAt || majority > this.#cluster.f);
 	}
 
-	/** Clients see this text too, so its hints do not use `programName`, which may be a path on this machine. */
+	/**
+	 * Clients see this text too, so its hints do not use `programName`, which may be a path on this machine.
+	 */
 	get #notice(): string | undefined {
 		const {voters, proposer, leader, learner, options} = this.#replica.core;
 		const {missing} = this.#replica.voters;

@@ -17,7 +17,9 @@ export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promis
 	server.close();
 }
 
-/** Listens on a replica's address. Rejects with a UserError if the port is in use or the address is not local. */
+/**
+ * Listens on a replica's address. Rejects with a UserError if the port is in use or the address is not local.
+ */
 export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterConfig): Promise<void> {
 	const {bind, port} = addressOf({replicas}, id)!;
 	// Without a host, Node falls back to IPv4 on a machine that has no IPv6.

@@ -8,8 +8,8 @@ type Replica = Pick<MachineReplica, 'core' | 'machine' | 'propose'>;
  * They may hold a deleted text, and those beyond the end of the log block linearizable reads. A vote can be
  * dropped only once its slot is decided (rule R8), so the replica asks the leader to fill the slots up to it.
  *
- * If the replica returns during an election, such a vote may put the text into all journals until they are next
- * erased.
+ * If the replica returns during an election, such a vote may put the text into all journals until they are
+ * next erased.
  */
 export class StaleVotes {
 	readonly #replica: Replica;

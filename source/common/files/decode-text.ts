@@ -1,4 +1,7 @@
-/** Turns the bytes of files and of standard input into text. Windows programs often save UTF-16, with a byte order mark. */
+/**
+ * Turns the bytes of files and of standard input into text. Windows programs often save UTF-16, with a byte
+ * order mark.
+ */
 import {getBOMEncoding, legacyHookDecode} from '@exodus/bytes/encoding-lite.js';
 import {UsageError} from '../errors.ts';
 
@@ -15,8 +18,8 @@ export class InvalidUtf16Error extends UsageError {
 const markBytes = 2;
 
 /**
- * Converts a stream to UTF-8 if it starts with the byte order mark of UTF-16, and passes on any other unchanged.
- * Replaces nothing, but throws an InvalidUtf16Error.
+ * Converts a stream to UTF-8 if it starts with the byte order mark of UTF-16, and passes on any other
+ * unchanged. Replaces nothing, but throws an InvalidUtf16Error.
  */
 export async function* toUtf8(stream: AsyncIterable<string | Uint8Array>): AsyncGenerator<Buffer> {
 	let pending = Buffer.alloc(0);

@@ -8,7 +8,10 @@ import {codeOf, toUserError} from '../system-errors.ts';
 import {isPresent, refuseSpecialFile} from './regular-file.ts';
 
 export type LockOptions = {
-	/** Set by a process that changes nothing, and so may go without a lock that it cannot get, as on read-only data. */
+	/**
+	 * Set by a process that changes nothing, and so may go without a lock that it cannot get, as on read-only
+	 * data.
+	 */
 	readonly isReader?: boolean;
 };
 
@@ -31,16 +34,16 @@ type LockFileOptions = LockOptions & {
 };
 
 /**
- * Locks a directory exclusively for this process. Resolves with undefined if another process holds the lock. Unless
- * the caller is a reader, rejects with the system's error if it may not write the lock file, and with a StorageError if
- * the file system does not support locks.
+ * Locks a directory exclusively for this process. Resolves with undefined if another process holds the lock.
+ * Unless the caller is a reader, rejects with the system's error if it may not write the lock file, and with
+ * a StorageError if the file system does not support locks.
  *
  * The lock is a POSIX record lock (`fcntl`) on a file in the directory, so it works across containers and
  * path aliases, and the kernel releases it however the process exits. Node offers such locks only through
  * SQLite. This process must not open the file in any other way, because closing it would release the lock.
  *
- * If the file is deleted, a second process can lock the directory. A replica then stops within seconds, but a vote
- * from those seconds can be lost unnoticed.
+ * If the file is deleted, a second process can lock the directory. A replica then stops within seconds, but a
+ * vote from those seconds can be lost unnoticed.
  */
 export async function lockDirectory(
 	directory: string,
@@ -69,8 +72,8 @@ function lockFile(path: string): Unlock | undefined {
 		// This avoids a journal file. It reads the database, which the holder of the write lock does not prevent.
 		database.exec('PRAGMA journal_mode = MEMORY');
 		hasSharedLock = true;
-		// If SQLite cannot open a file for writing, it opens it for reading, and BEGIN takes no write lock. Only a write
-		// reveals that. It is never committed, so the file stays empty.
+		// If SQLite cannot open a file for writing, it opens it for reading, and BEGIN takes no write lock. Only
+		// a write reveals that. It is never committed, so the file stays empty.
 		database.exec('BEGIN IMMEDIATE; PRAGMA user_version = 0');
 	} catch (error) {
 		database?.close();

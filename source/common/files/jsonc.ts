@@ -1,4 +1,6 @@
-/** Reads and edits JSON that may have comments and trailing commas. Of two equal keys, the last one counts. */
+/**
+ * Reads and edits JSON that may have comments and trailing commas. Of two equal keys, the last one counts.
+ */
 import {isDeepStrictEqual} from 'node:util';
 import {
 	evaluate,
@@ -18,10 +20,16 @@ const withoutMark = (text: string): string => text.replace(/^\uFEFF/, '');
 /** Replaces comments with spaces, which keeps all positions. */
 const withoutComments = (text: string, trailingCommas = false): string =>
 	stripJsonComments(text.replace(/\r(?!\n)/g, '\n'), {trailingCommas});
-/** The tree takes hundreds of times the text's size, so it is built only to edit a text or to explain a mistake. */
+/**
+ * The tree takes hundreds of times the text's size, so it is built only to edit a text or to explain a
+ * mistake.
+ */
 const parseTree = (text: string) => parse(withoutComments(text), {mode: 'jsonc', allowTrailingCommas: true});
 
-/** Throws a UserError that starts with `name`, and gives the position of the mistake. It quotes none of the text. */
+/**
+ * Throws a UserError that starts with `name`, and gives the position of the mistake. It quotes none of the
+ * text.
+ */
 export function parseJsonc(text: string, name: string): unknown {
 	try {
 		return JSON.parse(withoutComments(withoutMark(text), true));
@@ -44,8 +52,8 @@ function mistakeIn(text: string): string {
 }
 
 /**
- * Sets keys of the object at `path` in a valid text, which must have some already. Keeps comments and layout, except
- * within an object that loses keys, or a list whose length changes.
+ * Sets keys of the object at `path` in a valid text, which must have some already. Keeps comments and layout,
+ * except within an object that loses keys, or a list whose length changes.
  */
 export const withValues = (text: string, values: object, path: Path = []): string =>
 	Object.entries(values).reduce((edited, [key, value]) => withValue(edited, [...path, key], value), text);
@@ -80,7 +88,10 @@ function nodeAt(node: ValueNode | undefined, [key, ...rest]: Path): ValueNode | 
 	return nodeAt(node.members.findLast(({name}) => evaluate(name) === key)?.value, rest);
 }
 
-/** Adds a member after the last one and its comments, on a line of its own unless the object ends on that line. */
+/**
+ * Adds a member after the last one and its comments, on a line of its own unless the object ends on that
+ * line.
+ */
 function withMember(text: string, {members, loc}: ObjectNode, member: string): string {
 	const last = members.at(-1)!;
 	const {offset: end, line} = last.loc.end;
@@ -97,7 +108,9 @@ function lineStartOf(text: string, {loc: {start}}: Pick<Node, 'loc'>): string {
 	return (text.includes('\r\n') ? '\r\n' : '\n') + /^[\t ]*/.exec(line)![0];
 }
 
-/** Whether an invalid text merely ends too early, for which the parser blames its last token, or its first. */
+/**
+ * Whether an invalid text merely ends too early, for which the parser blames its last token, or its first.
+ */
 function isCutShort(text: string): boolean {
 	try {
 		parseTree(`${withoutMark(text)}\n#`);

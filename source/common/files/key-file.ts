@@ -1,4 +1,7 @@
-/** Random keys in files that only this account can read, so that its programs can recognize each other by them. */
+/**
+ * Random keys in files that only this account can read, so that its programs can recognize each other by
+ * them.
+ */
 
 import {createHmac, randomBytes} from 'node:crypto';
 import {closeSync, constants, fstatSync, openSync, type Stats} from 'node:fs';
@@ -11,8 +14,8 @@ import {writeUserFile} from './user-file.ts';
 const keyPattern = /^paxos-chat account ([0-9a-f]{64})\n$/;
 
 /**
- * Reads a key. The path may be untrusted, so this throws unless it leads to a key file that belongs to this account,
- * and that no other can read.
+ * Reads a key. The path may be untrusted, so this throws unless it leads to a key file that belongs to this
+ * account, and that no other can read.
  */
 export function readKeyFile(path: string): Buffer {
 	const hex = keyPattern.exec(readSmallFile(path, maxSettingsBytes, openPrivate).toString())?.[1];
@@ -36,8 +39,8 @@ function isPrivate({mode, uid}: Stats): boolean {
 }
 
 /**
- * Like `readKeyFile`, but creates a missing key, and replaces one that is damaged or may have leaked. Processes that
- * find it missing at the same time get the same key.
+ * Like `readKeyFile`, but creates a missing key, and replaces one that is damaged or may have leaked.
+ * Processes that find it missing at the same time get the same key.
  */
 export function ensureKeyFile(path: string): Buffer {
 	try {
@@ -52,8 +55,8 @@ export function ensureKeyFile(path: string): Buffer {
 let machine: string | undefined;
 
 /**
- * Derives the key for the listener at one IP address and port of this machine. A proof that uses it is worthless
- * through a forwarder, even between machines that share the key file.
+ * Derives the key for the listener at one IP address and port of this machine. A proof that uses it is
+ * worthless through a forwarder, even between machines that share the key file.
  */
 export function keyForListener(key: Buffer, address: string, port: number): Buffer {
 	machine ??= bootId() ?? hostname();

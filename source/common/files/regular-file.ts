@@ -70,8 +70,9 @@ export const isSymbolicLink = (path: string): boolean =>
 	attempt(() => lstatSync(path).isSymbolicLink()) ?? false;
 
 /**
- * Whether a path exists. Throws if that is unknown: the system's error, or a BrokenLinkError, since the target of a
- * link may be on a volume that is not mounted. Wrap it in `attempt` only where a wrong "no" can do no harm.
+ * Whether a path exists. Throws if that is unknown: the system's error, or a BrokenLinkError, since the
+ * target of a link may be on a volume that is not mounted. Wrap it in `attempt` only where a wrong "no" can
+ * do no harm.
  */
 export function pathExists(path: string): boolean {
 	try {
@@ -143,7 +144,10 @@ export async function withRegularFile<Result>(
 	}
 }
 
-/** Reads the rest of an open file. Use it instead of `FileHandle.readFile`, which takes a short read for the end. */
+/**
+ * Reads the rest of an open file. Use it instead of `FileHandle.readFile`, which takes a short read for the
+ * end.
+ */
 export const readToEnd = (file: FileHandle): Promise<Buffer> => promisify(readFile)(file.fd);
 
 function checkDescriptor(path: string, fd: number): number {

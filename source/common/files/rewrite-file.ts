@@ -17,7 +17,10 @@ import {attempt, codeOf, withPath} from '../system-errors.ts';
 import {openRegularSync} from './regular-file.ts';
 import {flushParent, withTemporaryFile} from './user-file.ts';
 
-/** The errors for a read-only directory, a file that is a mount point, and an owner or mode that cannot be set. */
+/**
+ * The errors for a read-only directory, a file that is a mount point, and an owner or mode that cannot be
+ * set.
+ */
 const irreplaceableCodes: ReadonlySet<string | undefined> = new Set([
 	'EACCES',
 	'EBUSY',
@@ -29,10 +32,10 @@ const irreplaceableCodes: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /**
- * Durably changes the text of an existing JSON file, and keeps its mode, owner, ACL and hard links. A failed write leaves
- * the old text. Node cannot copy an ACL, so the file itself is overwritten, while a copy with the new text stands in for
- * it. A crash thus leaves a whole text at `path`, unless the file cannot be replaced by an equal one. Throws a
- * SpecialFileError, also for a symbolic link, or the system's error.
+ * Durably changes the text of an existing JSON file, and keeps its mode, owner, ACL and hard links. A failed
+ * write leaves the old text. Node cannot copy an ACL, so the file itself is overwritten, while a copy with
+ * the new text stands in for it. A crash thus leaves a whole text at `path`, unless the file cannot be
+ * replaced by an equal one. Throws a SpecialFileError, also for a symbolic link, or the system's error.
  */
 export function rewriteJsonFile(path: string, text: string): void {
 	const file = openRegularSync(path, 'update');
@@ -90,7 +93,10 @@ function tryReplace(path: string, text: string, {uid, gid, mode}: Stats): boolea
 	}
 }
 
-/** Pads the old and the new text to one length with spaces, which JSON ignores. A full disk thus fails the padding. */
+/**
+ * Pads the old and the new text to one length with spaces, which JSON ignores. A full disk thus fails the
+ * padding.
+ */
 function overwrite(file: number, bytes: Buffer): void {
 	const old = readFileSync(file);
 	const padded = (content: Buffer): Buffer =>

@@ -1,4 +1,7 @@
-/** Reads whole files up to a limit, since a mistyped path may name a huge file, or an endless one such as a device. */
+/**
+ * Reads whole files up to a limit, since a mistyped path may name a huge file, or an endless one such as a
+ * device.
+ */
 import {closeSync, openSync, readSync} from 'node:fs';
 import {UsageError} from '../errors.ts';
 import {withPath} from '../system-errors.ts';
@@ -19,8 +22,8 @@ export class FileTooLongError extends UsageError {
 }
 
 /**
- * Reads a whole file. By default it may be of any type, such as a pipe or a link to a mounted secret; a stricter `open`
- * returns its descriptor. Throws a FileTooLongError or the system's error.
+ * Reads a whole file. By default it may be of any type, such as a pipe or a link to a mounted secret; a
+ * stricter `open` returns its descriptor. Throws a FileTooLongError or the system's error.
  */
 export function readSmallFile(
 	path: string,

@@ -4,8 +4,8 @@ import {shellQuote} from '../platform.ts';
 import {attempt} from '../system-errors.ts';
 
 /**
- * Throws a UserError if a path is `~` or begins with `~/`. Shells leave that in `--data=~/chat`, and systemd in a
- * variable, where it would name a folder called `~`. `name` is the flag or the variable.
+ * Throws a UserError if a path is `~` or begins with `~/`. Shells leave that in `--data=~/chat`, and systemd
+ * in a variable, where it would name a folder called `~`. `name` is the flag or the variable.
  */
 export function refuseTilde(name: string, path: string): void {
 	if (path !== '~' && !path.startsWith('~/')) return;

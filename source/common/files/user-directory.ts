@@ -17,8 +17,8 @@ const ifAbsolute = (path: string | undefined): string | undefined =>
 	path && isAbsolute(path) ? path : undefined;
 
 /**
- * Returns the program's per-user directory of this kind. As the XDG Base Directory Specification demands, relative
- * paths are ignored, so the result never depends on the working directory.
+ * Returns the program's per-user directory of this kind. As the XDG Base Directory Specification demands,
+ * relative paths are ignored, so the result never depends on the working directory.
  */
 export const userDirectory = (
 	kind: keyof typeof defaultPaths = 'DATA',
@@ -38,8 +38,8 @@ const homeOrRoot = (): string =>
 	ifAbsolute(attempt(homedir)) ?? ifAbsolute(attempt(() => userInfo().homedir)) ?? '/';
 
 /**
- * Throws a UserError if a relative XDG_DATA_HOME or HOME leads to one of these entries of a data directory. 5e70627a
- * followed such a path, so ignoring it silently would turn the user into another person, or select
+ * Throws a UserError if a relative XDG_DATA_HOME or HOME leads to one of these entries of a data directory.
+ * 5e70627a followed such a path, so ignoring it silently would turn the user into another person, or select
  * another chat.
  */
 export function refuseIgnoredData(...entries: readonly string[]): void {

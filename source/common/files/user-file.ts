@@ -26,8 +26,8 @@ type WriteOptions = {
 };
 
 /**
- * Atomically replaces one of the user's files, or the target of a symbolic link in its place. The file and any
- * new directories are private. The write is synchronous, because the process may be killed soon after its
+ * Atomically replaces one of the user's files, or the target of a symbolic link in its place. The file and
+ * any new directories are private. The write is synchronous, because the process may be killed soon after its
  * terminal closes. Throws the system's error.
  */
 export function writeUserFile(
@@ -54,8 +54,9 @@ export function writeUserFile(
 }
 
 /**
- * Creates a file, private by default, that appears with its whole text or not at all. Its name is durable only after
- * `flushParent`. Throws the system's error, which is EEXIST if the path is taken, even by a broken link.
+ * Creates a file, private by default, that appears with its whole text or not at all. Its name is durable
+ * only after `flushParent`. Throws the system's error, which is EEXIST if the path is taken, even by a broken
+ * link.
  */
 export function createFile(
 	path: string,
@@ -109,7 +110,10 @@ function createExclusively(path: string, mode: number, fill: (file: number) => v
 	}
 }
 
-/** Durably creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */
+/**
+ * Durably creates a private directory and its parents. Node's `recursive` option would loop forever under
+ * /proc.
+ */
 export function createUserDirectory(path: string): void {
 	if (lstatSync(path, {throwIfNoEntry: false})) return;
 	createUserDirectory(dirname(path));
@@ -133,8 +137,9 @@ export function followLinks(path: string): string {
 }
 
 /**
- * Makes the name of a new or renamed file or directory survive a power failure. Does nothing if the user may create
- * entries in the parent but not open it, or if its file system cannot sync directories. Throws any other system error.
+ * Makes the name of a new or renamed file or directory survive a power failure. Does nothing if the user may
+ * create entries in the parent but not open it, or if its file system cannot sync directories. Throws any
+ * other system error.
  */
 export function flushParent(path: string): void {
 	try {
@@ -145,8 +150,8 @@ export function flushParent(path: string): void {
 }
 
 /**
- * Like `flushParent`, for a file or an empty directory that the caller has just created. It is removed if the sync
- * fails, because the next attempt would otherwise find it in place, and sync nothing.
+ * Like `flushParent`, for a file or an empty directory that the caller has just created. It is removed if the
+ * sync fails, because the next attempt would otherwise find it in place, and sync nothing.
  */
 export function flushParentOrRemove(path: string): void {
 	try {

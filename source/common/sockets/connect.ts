@@ -20,9 +20,9 @@ const addressDelayMs = 250;
 const noRouteCodes = new Set<unknown>(['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
 /**
- * Opens a TCP connection to whichever address of a host answers first. Node's `autoSelectFamily` would abandon
- * each address when it tries the next, and so never reach a distant host. Rejects with a system error, which is
- * ECONNREFUSED only if all usable addresses refuse.
+ * Opens a TCP connection to whichever address of a host answers first. Node's `autoSelectFamily` would
+ * abandon each address when it tries the next, and so never reach a distant host. Rejects with a system
+ * error, which is ECONNREFUSED only if all usable addresses refuse.
  */
 export async function connectDirectly(
 	{host, port}: Address,
@@ -113,8 +113,8 @@ async function untilReady<Stream extends Socket>(
 }
 
 /**
- * Runs a connection attempt with `timeoutMs` for each step other than the lookup. If a step times out, rejects
- * with an ETIMEDOUT error that names it.
+ * Runs a connection attempt with `timeoutMs` for each step other than the lookup. If a step times out,
+ * rejects with an ETIMEDOUT error that names it.
  */
 export function withStepTimeout(
 	timeoutMs: number,

@@ -34,7 +34,9 @@ function isOpenFrame({type, data}: Frame): boolean {
 	);
 }
 
-/** Returns whether a frame is valid after `open`: a control packet, or a connect, disconnect or event message. */
+/**
+ * Returns whether a frame is valid after `open`: a control packet, or a connect, disconnect or event message.
+ */
 function isExpectedFrame({type, data}: Frame): boolean {
 	if (type === 'message') return typeof data === 'string' && /^(?:0\{|1$|2\[)/.test(data);
 	return type === 'ping' || type === 'noop' || type === 'close';

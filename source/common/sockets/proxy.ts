@@ -17,9 +17,9 @@ const directDelayMs = 500;
 const proxyVariables = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY'];
 
 /**
- * Connects through the proxy that `HTTPS_PROXY` and `NO_PROXY` select, if any. If the proxy refuses or is slow,
- * a direct connection is tried too, because a proxy meant for the web may not reach the local network. If both
- * fail, rejects with the error of the direct connection; the last step has the proxy's problem.
+ * Connects through the proxy that `HTTPS_PROXY` and `NO_PROXY` select, if any. If the proxy refuses or is
+ * slow, a direct connection is tried too, because a proxy meant for the web may not reach the local network.
+ * If both fail, rejects with the error of the direct connection; the last step has the proxy's problem.
  */
 export async function connectWithProxy(address: Address, control: ConnectControl): Promise<Socket> {
 	const proxy = proxyFor(address);

@@ -17,8 +17,8 @@ type TcpRow = {
 const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
 
 /**
- * Whether a TCP socket of this network namespace passes the test; false if the system does not tell this account's from others'.
- * Each family takes milliseconds to read, however few sockets it has.
+ * Whether a TCP socket of this network namespace passes the test; false if the system does not tell this
+ * account's from others'. Each family takes milliseconds to read, however few sockets it has.
  */
 const hasSocket = (passes: (row: TcpRow) => boolean): boolean =>
 	['IPv4', 'IPv6'].some(family => readTcpTable(family).some(passes));

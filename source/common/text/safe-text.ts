@@ -11,8 +11,8 @@ export type SafeTextOptions = {
 	/** Preserves tabs, for text that is copied or exported. By default a tab becomes four spaces. */
 	readonly keepsTabs?: boolean;
 	/**
-	 * Preserves U+200D where it spells a word, for text that we do not lay out ourselves: tmux miscounts its width.
-	 * U+200C is always preserved there.
+	 * Preserves U+200D where it spells a word, for text that we do not lay out ourselves: tmux miscounts its
+	 * width. U+200C is always preserved there.
 	 */
 	readonly keepsJoiners?: boolean;
 };
@@ -30,8 +30,8 @@ export function safeLine(text: string, options: SafeTextOptions = {}): SafeText 
 }
 
 /**
- * Escapes characters that a terminal would interpret or hide as `\uXXXX`, except newlines, tabs, emoji and the
- * joiners that spell words. Unlike `safeText` it drops nothing.
+ * Escapes characters that a terminal would interpret or hide as `\uXXXX`, except newlines, tabs, emoji and
+ * the joiners that spell words. Unlike `safeText` it drops nothing.
  */
 export const escapeUnprintable = (text: string): string => escapeUnless(keptOrUnprintable, text);
 
@@ -71,19 +71,24 @@ const controlCharacters = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 /** Private-use and unassigned characters: terminals disagree about their width. */
 const unassignedCharacters = lazy(() => /[\p{Co}\p{Cn}]/gu);
 
-/** Matches keycaps and sequences of up to four joined emoji, the only places where variation selectors are kept. */
+/**
+ * Matches keycaps and sequences of up to four joined emoji, the only places where variation selectors are
+ * kept.
+ */
 const emoji =
 	'(?:[0-9#*]\\ufe0f\\u20e3|\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?' +
 	'(?:\\u200d\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?){0,3})';
 /**
- * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers, tags, and the
- * controls for annotations and hieroglyphs.
+ * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers, tags, and
+ * the controls for annotations and hieroglyphs.
  */
 const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb\\u{13430}-\\u{1343f}]';
 const unprintable = `${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`;
 
 const joiner = '[\\u200c\\u200d]';
-/** The scripts that spell words with joiners: Arabic (`Arab`) and the Indic ones, by their ISO 15924 codes. */
+/**
+ * The scripts that spell words with joiners: Arabic (`Arab`) and the Indic ones, by their ISO 15924 codes.
+ */
 const joiningScripts = [
 	'Arab',
 	'Beng',

@@ -1,7 +1,7 @@
 /**
- * Returns `; did you mean KEY?` for the end of an error message, or an empty string. KEY is the candidate that best
- * matches a mistyped word, by prefix or by edit distance. At most a third of its letters may be wrong, missing, extra
- * or swapped.
+ * Returns `; did you mean KEY?` for the end of an error message, or an empty string. KEY is the candidate
+ * that best matches a mistyped word, by prefix or by edit distance. At most a third of its letters may be
+ * wrong, missing, extra or swapped.
  */
 export function suggestion(word: string, candidates: Iterable<string>): string {
 	const given = word.toLowerCase();

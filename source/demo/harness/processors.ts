@@ -1,7 +1,9 @@
 import {cpus} from 'node:os';
 import {monotonicMs} from '../../common/monotonic.ts';
 
-/** Below this share of idle CPU time, the machine is overloaded, and delays are not blamed on the replicas. */
+/**
+ * Below this share of idle CPU time, the machine is overloaded, and delays are not blamed on the replicas.
+ */
 const minIdleShare = 0.05;
 
 /** Starts measuring CPU usage. The returned function reports whether the CPUs have been saturated since. */

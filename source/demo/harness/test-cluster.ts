@@ -408,7 +408,9 @@ export class TestCluster extends ScenarioCluster {
 		for (const loadClients of this.#loadClients) loadClients.signal(signal);
 	}
 
-	/** Waits until the monitor is disconnected, so that any later status comes from the replica's next process. */
+	/**
+	 * Waits until the monitor is disconnected, so that any later status comes from the replica's next process.
+	 */
 	async #waitUntilDisconnected(id: ReplicaId): Promise<void> {
 		await this.waitUntil(
 			`the connection to replica ${id} is closed`,

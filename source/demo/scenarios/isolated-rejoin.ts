@@ -2,7 +2,9 @@ import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import {summaryOf} from '../scenario-names.ts';
 
-/** Duration of each isolation, in election timeouts. The follower suspects the leader for most of that time. */
+/**
+ * Duration of each isolation, in election timeouts. The follower suspects the leader for most of that time.
+ */
 const isolationTimeouts = 3;
 
 /** Checks that a follower that suspected the leader while isolated causes no view change when it rejoins. */

@@ -87,7 +87,9 @@ function expectVoterChanges(cluster: TestCluster, atLeast: number): void {
 	expect(`the voters change at least ${atLeast} times`, epoch >= atLeast, epoch);
 }
 
-/** Kills the leader to prove that the new replicas vote: with one of three down, every decision needs them. */
+/**
+ * Kills the leader to prove that the new replicas vote: with one of three down, every decision needs them.
+ */
 async function killNextLeader(cluster: TestCluster): Promise<string> {
 	await cluster.waitForMessages(100);
 	const leader = await cluster.waitForLeader();

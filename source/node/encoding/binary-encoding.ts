@@ -1,6 +1,6 @@
 /**
- * V8's serialization format, fixed at version 15, which every supported version of Node reads. V8 keeps reading
- * its earlier versions, because browsers store them on disk.
+ * V8's serialization format, fixed at version 15, which every supported version of Node reads. V8 keeps
+ * reading its earlier versions, because browsers store them on disk.
  */
 
 import {endianness} from 'node:os';
@@ -27,12 +27,14 @@ export const viewTypes = [
 ] as const;
 
 /**
- * True if this Node's output is valid in version 15, with little-endian numbers. Version 16 differs only in the
- * lengths of ArrayBuffers, which are never passed to V8.
+ * True if this Node's output is valid in version 15, with little-endian numbers. Version 16 differs only in
+ * the lengths of ArrayBuffers, which are never passed to V8.
  */
 export const canEncodeBinary = /^ff(0f|10)4e000000000000e03f$/.test(serialize(0.5).toString('hex'));
 
-/** Writes only the bytes within a view. Node's `DefaultSerializer` does too, but in an undocumented format. */
+/**
+ * Writes only the bytes within a view. Node's `DefaultSerializer` does too, but in an undocumented format.
+ */
 class Encoder extends Serializer {
 	declare _setTreatArrayBufferViewsAsHostObjects: (flag: boolean) => void;
 

@@ -12,7 +12,9 @@ const portableTypes = new Set([
 	...viewTypes.map(type => type.name),
 ]);
 
-/** Throws a TypeError if another supported version of Node may not decode this value. Ignores its children. */
+/**
+ * Throws a TypeError if another supported version of Node may not decode this value. Ignores its children.
+ */
 export function assertPortable(value: unknown): void {
 	if (typeof value !== 'object' || value === null) return;
 	const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
@@ -33,8 +35,8 @@ const isPortableUrl = ({hostname, pathname}: URL): boolean =>
 	isPortableHost(hostname) && !/\^| $/.test(pathname);
 
 /**
- * Node refuses a host with a character that is newer than its tables. These ranges of Latin, Greek, Cyrillic, Hebrew,
- * Arabic, Devanagari, Thai, kana, Han and Hangul are older than those of any supported version.
+ * Node refuses a host with a character that is newer than its tables. These ranges of Latin, Greek, Cyrillic,
+ * Hebrew, Arabic, Devanagari, Thai, kana, Han and Hangul are older than those of any supported version.
  */
 const portableHost =
 	/^[!-\u024f\u03ac-\u03ce\u0400-\u052f\u05d0-\u05ea\u0620-\u06ff\u0900-\u097f\u0e01-\u0e3a\u0e40-\u0e59\u1e00-\u1eff\u3041-\u3096\u30a1-\u30ff\u4e00-\u9fff\uac00-\ud7a3]+$/;
@@ -49,7 +51,9 @@ function isPortableHost(hostname: string): boolean {
 /** Matches an escape, a bracket, or the start of a special group with its name, if any. */
 const tokenPattern = /\\[pP]\{[\w=]*\}|\\.|[[\]]|\(\?(?:<[=!]|<[\w$]+>|[:=!])?/gs;
 const portableGroup = /^\(\?(?:[:=!]|<[=!]|<[\w$]+>)$/;
-/** The short general categories, and the common names. Each version of Unicode adds scripts and properties. */
+/**
+ * The short general categories, and the common names. Each version of Unicode adds scripts and properties.
+ */
 const portableProperties = [
 	'[A-Z][a-z]?|(?:(?:Upper|Lower)case_)?Letter|Mark|(?:Decimal_)?Number|Punctuation|(?:Currency_)?Symbol|Separator|Control',
 	'ASCII|Alphabetic|Diacritic|Lowercase|Uppercase|White_Space|X?ID_(?:Start|Continue)',

@@ -28,7 +28,10 @@ function viewInfo({buffer, byteOffset, byteLength}: ArrayBufferView) {
 	return {buffer: copy.buffer, byteOffset: 0, byteLength, bufferByteLength: byteLength};
 }
 
-/** Throws for class instances, which devalue would silently flatten, such as a subclass of Map into a plain Map. */
+/**
+ * Throws for class instances, which devalue would silently flatten, such as a subclass of Map into a plain
+ * Map.
+ */
 function refuseInstances(value: unknown): false {
 	if (typeof value !== 'object' || value === null) return false;
 	const name: string | undefined = Object.getPrototypeOf(value)?.constructor?.name;
@@ -40,7 +43,8 @@ function refuseInstances(value: unknown): false {
 /**
  * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would
  * not restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names
- * the data in the error message. `check` is called with each object of data that is otherwise valid, and may throw.
+ * the data in the error message. `check` is called with each object of data that is otherwise valid, and may
+ * throw.
  */
 export function serialize(data: unknown, what: string, check?: (value: unknown) => void): string {
 	const {enter, operations} = limitDepth();
@@ -68,5 +72,7 @@ export function serialize(data: unknown, what: string, check?: (value: unknown) 
 	}
 }
 
-/** Decodes the result of `serialize`. Throws if the text is malformed, or holds a type that this Node lacks. */
+/**
+ * Decodes the result of `serialize`. Throws if the text is malformed, or holds a type that this Node lacks.
+ */
 export const deserialize = (text: string): unknown => parse(text, revivers);

@@ -1,6 +1,7 @@
 /**
- * The application's state within a snapshot. `serialize` decides what may be stored, and its text can hold all of
- * that. A large state of common types is written in a binary encoding instead, which is many times faster.
+ * The application's state within a snapshot. `serialize` decides what may be stored, and its text can hold
+ * all of that. A large state of common types is written in a binary encoding instead, which is many times
+ * faster.
  */
 
 import {messageOf} from '../../common/errors.ts';
@@ -25,8 +26,8 @@ export function encodeSnapshotState(prefix: Buffer, state: unknown): Buffer {
 }
 
 /**
- * Decodes the result of `encodeSnapshotState`, without its prefix. Throws a NodeError if it holds a value that this
- * version of Node lacks. `holder` names the snapshot in the error message.
+ * Decodes the result of `encodeSnapshotState`, without its prefix. Throws a NodeError if it holds a value
+ * that this version of Node lacks. `holder` names the snapshot in the error message.
  */
 export function decodeSnapshotState(bytes: Buffer, holder: string): unknown {
 	try {

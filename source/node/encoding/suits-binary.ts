@@ -8,7 +8,10 @@ const lengthPerValue = 256;
 const minValues = 5000;
 /** An object with up to this many primitive values is cheaper to visit again than to remember. */
 const maxRevisitedValues = 16;
-/** Copies of equal strings may add this many characters for each value. Shorter strings are therefore not compared. */
+/**
+ * Copies of equal strings may add this many characters for each value. Shorter strings are therefore not
+ * compared.
+ */
 const maxRepeatedLengthPerValue = 64;
 
 const viewPrototypes = new Set<unknown>(viewTypes.map(type => type.prototype));

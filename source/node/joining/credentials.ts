@@ -9,17 +9,25 @@ import type {NodeOptions} from '../options.ts';
 
 type SecurityOptions = Pick<NodeOptions<never, unknown, never>, 'secret' | 'tls'>;
 
-/** The credentials by which the nodes of a cluster recognize each other. None is stored in a node's directory. */
+/**
+ * The credentials by which the nodes of a cluster recognize each other. None is stored in a node's directory.
+ */
 export type NodeCredentials = {
 	/** The key that signs requests to join, and the handshakes of peers. */
 	readonly key: Buffer;
-	/** This node's TLS key and certificate, and the certificate that it expects of others or of their authority. */
+	/**
+	 * This node's TLS key and certificate, and the certificate that it expects of others or of their authority.
+	 */
 	readonly tls: Required<NonNullable<SecurityOptions['tls']>>;
-	/** Accompanies every dial of a member, inside TLS. It grants nothing, but tells that dial from a stranger's. */
+	/**
+	 * Accompanies every dial of a member, inside TLS. It grants nothing, but tells that dial from a stranger's.
+	 */
 	readonly memberToken: string;
 };
 
-/** Derives the credentials from `secret`, or else from the key of this account. Rejects if that is unusable. */
+/**
+ * Derives the credentials from `secret`, or else from the key of this account. Rejects if that is unusable.
+ */
 export async function deriveCredentials({
 	secret = accountSecret(),
 	tls,

@@ -21,8 +21,8 @@ const maxBodyBytes = 65_536;
 const maxStrangers = 256;
 const selfCheckTimeoutMs = 1000;
 /**
- * How long members may take to dial a node that has begun to listen. They retry twice a second, but an attempt at a
- * machine that was down first waits for TCP to retransmit.
+ * How long members may take to dial a node that has begun to listen. They retry twice a second, but an
+ * attempt at a machine that was down first waits for TCP to retransmit.
  */
 const redialMs = {loopback: 1000, network: 3000} as const;
 

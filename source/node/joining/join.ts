@@ -74,13 +74,16 @@ const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): 
 /** The part of a running node that handles join requests. */
 type JoinHandler = {
 	readonly description: ClusterDescription;
-	/** Resolves with the new member's id; undefined if the request is stale. Rejects if the outcome is unknown. */
+	/**
+	 * Resolves with the new member's id; undefined if the request is stale. Rejects if the outcome is unknown.
+	 */
 	addMember(join: Join): Promise<ReplicaId | undefined>;
 };
 
 /**
  * Responds with the cluster description, and adds the sender as a member if it asks to join. `node` is
- * undefined until this node has started, and `client` is its own. The response signature covers the request's nonce.
+ * undefined until this node has started, and `client` is its own. The response signature covers the request's
+ * nonce.
  */
 export async function handleJoinRequest(
 	body: string,
@@ -119,7 +122,9 @@ export async function handleJoinRequest(
 	);
 }
 
-/** Whether a request would remove a member that has its address. An outdated or repeated one changes nothing. */
+/**
+ * Whether a request would remove a member that has its address. An outdated or repeated one changes nothing.
+ */
 const wouldReplaceMember = (join: Join, {members, nextId}: ClusterDescription): boolean =>
 	join.nextId >= nextId && members.some(({address}) => address === join.address);
 
@@ -184,8 +189,8 @@ export class JoinClient {
 
 	/**
 	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, if
-	 * the addresses belong to several clusters, if the member does not implement the cluster's version, if another
-	 * node answers at its address, or if `signal` aborts.
+	 * the addresses belong to several clusters, if the member does not implement the cluster's version, if
+	 * another node answers at its address, or if `signal` aborts.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();

@@ -1,6 +1,6 @@
 /**
- * The file that `backup` writes, and that an upgrade leaves behind. It holds a line with the hash of a snapshot,
- * and then that snapshot.
+ * The file that `backup` writes, and that an upgrade leaves behind. It holds a line with the hash of a
+ * snapshot, and then that snapshot.
  */
 
 import {UsageError} from '../../common/errors.ts';

@@ -24,8 +24,8 @@ export class BackupWriter {
 	}
 
 	/**
-	 * Writes the result of `capture` to a new file at the absolute `path`, and resolves with its slot. A failure
-	 * leaves no file, but a crash may leave the unfinished one.
+	 * Writes the result of `capture` to a new file at the absolute `path`, and resolves with its slot. A
+	 * failure leaves no file, but a crash may leave the unfinished one.
 	 */
 	async write(path: string, capture: () => Promise<CapturedState>, signal?: AbortSignal): Promise<Slot> {
 		try {

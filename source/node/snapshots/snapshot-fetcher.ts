@@ -27,7 +27,9 @@ export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
 export const hashOf = (content: Buffer): string => hash('sha256', content);
 
-/** How long the source may be silent before another peer is asked. It pauses while taking its own snapshot. */
+/**
+ * How long the source may be silent before another peer is asked. It pauses while taking its own snapshot.
+ */
 const sourceTimeoutMs = 3000;
 /** How long a peer is avoided after it has sent a damaged snapshot. It may be the only source. */
 const avoidMs = 5000;

@@ -49,7 +49,9 @@ export class SnapshotFiles {
 		return [...this.#pinned.values()].some(({untilMs}) => untilMs >= this.#host.clock.now());
 	}
 
-	/** Resolves with the latest snapshot; undefined if none was ever taken. Rejects if it is missing or damaged. */
+	/**
+	 * Resolves with the latest snapshot; undefined if none was ever taken. Rejects if it is missing or damaged.
+	 */
 	async readLatest(): Promise<Buffer | undefined> {
 		const {slot, hash} = this.#latest;
 		if (slot === logStart.slot) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The backup of the state from just before the last upgrade, which is all that is left of the data that a faulty
- * `upgrade` drops.
+ * The backup of the state from just before the last upgrade, which is all that is left of the data that a
+ * faulty `upgrade` drops.
  */
 
 import {join} from 'node:path';

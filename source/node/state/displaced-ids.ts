@@ -11,8 +11,8 @@ const rowBytes = timeOffset + 4;
 const minCapacity = 1024;
 
 /**
- * A queue of the ids that are remembered without their results. There may be millions, so they are rows in one
- * buffer, which the garbage collector does not visit and a snapshot only copies.
+ * A queue of the ids that are remembered without their results. There may be millions, so they are rows in
+ * one buffer, which the garbage collector does not visit and a snapshot only copies.
  */
 export class DisplacedIds {
 	#rows = Buffer.alloc(0);

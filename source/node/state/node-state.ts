@@ -47,7 +47,9 @@ type SnapshotHeader = {
 	readonly displacedBytes?: number;
 };
 
-/** The format of snapshots, and so of backups. Every format begins with a line of JSON that has its number. */
+/**
+ * The format of snapshots, and so of backups. Every format begins with a line of JSON that has its number.
+ */
 const snapshotFormat = 2;
 /** The number of recent hashes kept, so that nodes at different slots can be compared. */
 const retainedHashes = 10_000;
@@ -180,7 +182,8 @@ export class NodeState {
 
 	/**
 	 * Replaces the state with the result of `encode`, which may come from another node. Throws, and changes
-	 * nothing, if its format is too new, or the application does not implement its version and its command types.
+	 * nothing, if its format is too new, or the application does not implement its version and its command
+	 * types.
 	 */
 	restore(snapshot: Buffer): void {
 		const headerEnd = snapshot.indexOf('\n');

@@ -42,8 +42,8 @@ export function outcomeOf(run: () => unknown): Outcome {
 }
 
 /**
- * Returns the `code` of a thrown value, if a snapshot can hold it. Must never throw itself, or replaying the log
- * would crash every node on each start.
+ * Returns the `code` of a thrown value, if a snapshot can hold it. Must never throw itself, or replaying the
+ * log would crash every node on each start.
  */
 function codeOfThrown(error: unknown): string | number | undefined {
 	const code = attempt(() => (error as {readonly code?: unknown}).code);

@@ -4,7 +4,9 @@ import type {IdentifiedCommand} from '../requests.ts';
 import {DisplacedIds} from './displaced-ids.ts';
 import {maxMessageLength, type Outcome} from './outcome.ts';
 
-/** The retry window's limits are part of the protocol: nodes that evict ids at different times would diverge. */
+/**
+ * The retry window's limits are part of the protocol: nodes that evict ids at different times would diverge.
+ */
 const protocolLimits = {
 	/** The number and the total size of the ids that are kept with their results, whatever their age. */
 	entries: 100_000,
@@ -70,8 +72,8 @@ export class RetryWindow {
 	}
 
 	/**
-	 * Returns the recorded outcome for a known id, or calls `apply` and records its outcome for a new one. `time`
-	 * is that of the command's slot.
+	 * Returns the recorded outcome for a known id, or calls `apply` and records its outcome for a new one.
+	 * `time` is that of the command's slot.
 	 */
 	applyOnce({command, id, isTimed}: IdentifiedCommand, time: number, apply: () => Outcome): Outcome {
 		if (isTimed) this.#clock ??= {elapsedMs: 0, time};
@@ -117,8 +119,8 @@ export class RetryWindow {
 }
 
 /**
- * Advances the clock to the cluster's time. A small step back is waited out, so that no interval counts twice.
- * After a large one the clock continues from there, or a corrected date could block new ids for years.
+ * Advances the clock to the cluster's time. A small step back is waited out, so that no interval counts
+ * twice. After a large one the clock continues from there, or a corrected date could block new ids for years.
  */
 function advance(clock: RetryClock, time: number): RetryClock {
 	const stepMs = time - clock.time;
@@ -137,6 +139,9 @@ const resultNotKept: Outcome = {
 	message: 'the command was applied before, and its result was too large to keep for a retry',
 };
 
-/** Returns the size of an entry. Errors count as a fixed size, because messages may differ between Node versions. */
+/**
+ * Returns the size of an entry. Errors count as a fixed size, because messages may differ between Node
+ * versions.
+ */
 const sizeOf = ([id, commandHash, outcome]: RetryEntry): number =>
 	id.length + commandHash.length + ('result' in outcome ? outcome.size : maxMessageLength);

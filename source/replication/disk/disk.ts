@@ -15,14 +15,15 @@ export type Disk = FileOperations &
 		realPath(path: string): Promise<string>;
 		/**
 		 * Renames a file within its directory, unless the new name is taken, and resolves with whether it did. Of
-		 * concurrent calls for one name, only one succeeds; without hard links, the others may reject with a UserError.
+		 * concurrent calls for one name, only one succeeds; without hard links, the others may reject with a
+		 * UserError.
 		 */
 		renameUnlessTaken(from: string, to: string): Promise<boolean>;
 		/** Reads `length` bytes of a file at `position`, or fewer at its end. */
 		readRange(path: string, position: number, length: number): Promise<Buffer>;
 		/**
-		 * Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. Rejects with a
-		 * UserError if it is longer than `maxBytes`.
+		 * Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. Rejects
+		 * with a UserError if it is longer than `maxBytes`.
 		 */
 		readPrivateFile(path: string, maxBytes?: number): Promise<{text: string; isPrivate: boolean} | undefined>;
 		/** Returns the free space, in bytes, of the file system that holds this path. */
@@ -83,7 +84,9 @@ export type FileReader = {
 };
 
 export type ReadableFile = {
-	/** May read fewer bytes than asked for anywhere in the file, and reads none only at its end. See `readAt`. */
+	/**
+	 * May read fewer bytes than asked for anywhere in the file, and reads none only at its end. See `readAt`.
+	 */
 	read(buffer: Buffer, offset: number, length: number, position: number): Promise<{bytesRead: number}>;
 };
 
@@ -92,7 +95,9 @@ export type LogFile = ReadableFile & {
 	size(): Promise<number>;
 	/** Returns whether `path` names this very file, which it does not after a deletion or replacement. */
 	isAt(path: string): boolean;
-	/** Writes synchronously to the page cache, and returns the number of bytes written. Throws a system error. */
+	/**
+	 * Writes synchronously to the page cache, and returns the number of bytes written. Throws a system error.
+	 */
 	write(bytes: Buffer, from: number, length: number, position: number): number;
 	truncate(bytes: number): Promise<void>;
 	datasync(): Promise<void>;
@@ -170,7 +175,10 @@ export async function writeDurably(path: string, content: FileContent, files: Fi
 	}
 }
 
-/** Reads a key file; undefined if there is none. Rejects with a UserError if it is too long, or others can read it. */
+/**
+ * Reads a key file; undefined if there is none. Rejects with a UserError if it is too long, or others can
+ * read it.
+ */
 export async function readKey(
 	path: string,
 	disk: Pick<Disk, 'readPrivateFile'>,

@@ -65,8 +65,8 @@ export async function takeLease(directory: string, log: Logger): Promise<Lease |
 }
 
 /**
- * Resolves with whether a process on any machine keeps renewing the lease of a directory. Changes no file, and
- * waits for the expiry of a lease that a crash has left behind.
+ * Resolves with whether a process on any machine keeps renewing the lease of a directory. Changes no file,
+ * and waits for the expiry of a lease that a crash has left behind.
  */
 export async function isLeased(directory: string): Promise<boolean> {
 	const path = join(directory, 'lease');

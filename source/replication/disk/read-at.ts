@@ -1,8 +1,8 @@
 import type {ReadableFile} from './disk.ts';
 
 /**
- * Reads `length` bytes at `position`, resuming after short reads (as on 9p), so the result is shorter only at the end
- * of the file. Reuses `spare` if it is large enough.
+ * Reads `length` bytes at `position`, resuming after short reads (as on 9p), so the result is shorter only at
+ * the end of the file. Reuses `spare` if it is large enough.
  */
 export async function readAt(
 	file: ReadableFile,

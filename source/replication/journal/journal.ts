@@ -52,7 +52,9 @@ const maxSegments = 100;
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
 	readonly callbacks: (() => void)[];
-	/** True if the record holds entries from `append`. A record with only deferred entries may safely be lost. */
+	/**
+	 * True if the record holds entries from `append`. A record with only deferred entries may safely be lost.
+	 */
 	isAwaited: boolean;
 	/** True if the record starts a new segment and supersedes all older ones. */
 	readonly isRotation: boolean;

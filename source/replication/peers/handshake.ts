@@ -15,7 +15,10 @@ import {type LogVersion, negotiateVersions} from '../wire/versions.ts';
 /** The maximum length of a domain name. */
 const maxHostLength = 253;
 
-/** Why a connection to a peer failed. Applications choose their advice by `kind`, and each kind is reported once. */
+/**
+ * Why a connection to a peer failed. Applications choose their advice by `kind`, and each kind is reported
+ * once.
+ */
 export type HandshakeError = {
 	readonly kind:
 		| 'absent'
@@ -138,7 +141,10 @@ export const invalidProof: HandshakeError = {
 	text: 'cannot prove that it knows the secret',
 };
 
-/** Creates the error for a peer that runs on an older copy of its storage, and could contradict its earlier votes. */
+/**
+ * Creates the error for a peer that runs on an older copy of its storage, and could contradict its earlier
+ * votes.
+ */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
 	text: 'runs with an older copy of its storage, and is refused',

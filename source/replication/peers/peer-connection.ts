@@ -33,8 +33,8 @@ const stableConnectionMs = 100;
 /** How long a silent peer still counts as alive. After that, it may have lost power. */
 const aliveMs = 2000;
 /**
- * A connection is closed after 10 s without a byte; peers report at least every 5 s. The silence is counted in
- * checks, so that a pause of this process does not close it.
+ * A connection is closed after 10 s without a byte; peers report at least every 5 s. The silence is counted
+ * in checks, so that a pause of this process does not close it.
  */
 const silenceCheckMs = 2500;
 const maxSilentChecks = 4;
@@ -327,7 +327,9 @@ export class PeerConnection<Message> {
 		return isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;
 	}
 
-	/** Reports a failed handshake and reconnects with the maximum backoff, because a quick retry would fail too. */
+	/**
+	 * Reports a failed handshake and reconnects with the maximum backoff, because a quick retry would fail too.
+	 */
 	#fail(problem: HandshakeError): void {
 		this.#reconnect(maxReconnectMs);
 		this.#link.onProblem(problem);

@@ -267,7 +267,8 @@ export class PeerTransport<Message> implements Transport<Message> {
 				return this.sideChannel?.receive(id, event, data) ?? false;
 			},
 			onBytes: count => {
-				// The kernel keeps sending what a killed process has left in its buffers, but closes its idle connection.
+				// The kernel keeps sending what a killed process has left in its buffers, but closes its idle
+				// connection.
 				if (peer.receiver) options.onBytes(id, count);
 			},
 			onChange: () => this.#onConnectionChange(peer),

@@ -5,8 +5,8 @@ const maxPageBytes = 262_144;
 const maxPageMs = 50;
 /**
  * The bandwidth is estimated from the fastest of this many recent pages, since slower ones were delayed by
- * something else. With fewer samples, the random delays of an overloaded machine pass for a lack of bandwidth,
- * and slow transfers down.
+ * something else. With fewer samples, the random delays of an overloaded machine pass for a lack of
+ * bandwidth, and slow transfers down.
  */
 const sampleCount = 8;
 /** How long a page counts as in flight. Doubles with each retransmission of the same page. */

@@ -22,7 +22,9 @@ const slowProbePings = 10;
 const voteHeartbeats = 3;
 /** The maximum number of outstanding probes. An evicted probe is simply restarted. */
 const maxProbes = 64;
-/** The pause between a lagging replica's retransmissions of a large command, which has probably been decided. */
+/**
+ * The pause between a lagging replica's retransmissions of a large command, which has probably been decided.
+ */
 const laggingPauseMs = 30_000;
 
 type OutstandingProbe = {
@@ -49,8 +51,9 @@ type RetransmissionLimiterOptions<Command> = Pick<Clock, 'now'> & {
  * A connection delivers in order, so the peer is sent a `ping` instead, and its `pong` proves that the first
  * copy has either arrived or been lost. If the core retransmits the same message after that, it is sent.
  *
- * A replica that is behind cannot tell whether its commands have been decided, and their copies would delay its
- * requests for the log. Only its first retransmission is prompt, since that reaches a leader to which it has no link.
+ * A replica that is behind cannot tell whether its commands have been decided, and their copies would delay
+ * its requests for the log. Only its first retransmission is prompt, since that reaches a leader to which it
+ * has no link.
  */
 export class RetransmissionLimiter<Command> {
 	readonly #options: RetransmissionLimiterOptions<Command>;

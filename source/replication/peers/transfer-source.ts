@@ -12,8 +12,8 @@ const headStartMs = 250;
  * asking each time would multiply the traffic. The first peer that delivers remains the only source, and is
  * asked once for each page, until it has been silent for twice as long as its last page took.
  *
- * A replica that trails its peers by one page starts a new transfer for every page. So if a transfer ends with
- * a large page, the peer that is asked first in the next one gets a head start.
+ * A replica that trails its peers by one page starts a new transfer for every page. So if a transfer ends
+ * with a large page, the peer that is asked first in the next one gets a head start.
  */
 export class TransferSource {
 	readonly #now: () => number;

@@ -50,7 +50,9 @@ export class ClusterClock {
 		for (const peer of this.#peerOffsets.keys()) if (!peers.includes(peer)) this.#peerOffsets.delete(peer);
 	}
 
-	/** Returns `differenceMs` if this replica's clock has left or reentered the tolerance since the last call. */
+	/**
+	 * Returns `differenceMs` if this replica's clock has left or reentered the tolerance since the last call.
+	 */
 	check(): number | undefined {
 		const {differenceMs} = this;
 		if ((differenceMs === 0) === this.#isWithinTolerance) return undefined;

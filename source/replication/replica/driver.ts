@@ -66,9 +66,10 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	#durableView: View;
 	/**
 	 * The keys of the requests that were decided without becoming obsolete, such as one that arrived out of
-	 * order. A peer's copy may be a retry, so it is forwarded and proposed, but it is not retransmitted. On a slow
-	 * network, the replicas would otherwise hand it back to each other after every decision, forever. A retry
-	 * that corrects the request needs a key of its own, or it cannot reach a leader that is three hops away.
+	 * order. A peer's copy may be a retry, so it is forwarded and proposed, but it is not retransmitted. On a
+	 * slow network, the replicas would otherwise hand it back to each other after every decision, forever. A
+	 * retry that corrects the request needs a key of its own, or it cannot reach a leader that is three hops
+	 * away.
 	 */
 	readonly #ineffective = new Set<string>();
 
@@ -126,8 +127,9 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	 * Tells the core that the state is durable up to `slot`, with `configuration` in effect after it. Passes
 	 * `rotate` the entries with which the next journal must start, and returns its result.
 	 *
-	 * The step's own writes follow the rotation. A fetched state may begin a new epoch, and the old journal does not
-	 * lead there: with that epoch's view in it, a crash would leave a replica that can vote in neither epoch.
+	 * The step's own writes follow the rotation. A fetched state may begin a new epoch, and the old journal
+	 * does not lead there: with that epoch's view in it, a crash would leave a replica that can vote in neither
+	 * epoch.
 	 */
 	compact<Result>(
 		point: Omit<Extract<Input<Command>, {type: 'compact'}>, 'type'>,
@@ -160,7 +162,10 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		this.#handle({type: 'heal'});
 	}
 
-	/** Returns the time for new values, which is later than that of the previous one unless the clock is far behind it. */
+	/**
+	 * Returns the time for new values, which is later than that of the previous one unless the clock is far
+	 * behind it.
+	 */
 	#now(): number {
 		const now = this.#clock();
 		if (this.#latestAt > now + toleranceMs) this.#latestAt = 0;

@@ -21,7 +21,10 @@ import type {Versioning} from './version-policy.ts';
 export type ReplicaSetup<Command, Transfer> = {
 	readonly environment: Environment;
 	readonly settings: Settings;
-	/** The storage directory, made by `createStorage` and locked by the caller. The replica unlocks it on stopping. */
+	/**
+	 * The storage directory, made by `createStorage` and locked by the caller. The replica unlocks it on
+	 * stopping.
+	 */
 	readonly directory: LockedDirectory;
 	readonly identity: ReplicaIdentity;
 	/**

@@ -515,7 +515,9 @@ export class RunningReplica<
 		};
 	}
 
-	/** Runs an operation that feeds the core, after delivering any ticks that an idle core has slept through. */
+	/**
+	 * Runs an operation that feeds the core, after delivering any ticks that an idle core has slept through.
+	 */
 	#input<Result>(run: () => Result): Result {
 		this.#tickTimer.beforeInput();
 		const result = run();
@@ -628,8 +630,8 @@ export class RunningReplica<
 	}
 
 	/**
-	 * True if the core or the journal needs a checkpoint. A fragmented journal waits for a leader, by which time
-	 * a peer has checked its length: the checkpoint's records could make an older copy look current.
+	 * True if the core or the journal needs a checkpoint. A fragmented journal waits for a leader, by which
+	 * time a peer has checked its length: the checkpoint's records could make an older copy look current.
 	 */
 	get #needsCheckpoint(): boolean {
 		const {leader, learner} = this.core;

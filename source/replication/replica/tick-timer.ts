@@ -43,7 +43,10 @@ export class TickTimer {
 		this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));
 	}
 
-	/** Reschedules the timer. Call it after any input other than a tick, which may have changed the next due tick. */
+	/**
+	 * Reschedules the timer. Call it after any input other than a tick, which may have changed the next due
+	 * tick.
+	 */
 	afterInput(): void {
 		if (this.#ticks === 1) return;
 		const ticks = this.#options.nextDueTick();

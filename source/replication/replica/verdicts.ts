@@ -1,6 +1,6 @@
 /**
- * The files that keep a replica stopped once its peers have proved its storage unfit. Without them, a restarted
- * replica would vote and answer until the peers had proved it again, or forever if they are down.
+ * The files that keep a replica stopped once its peers have proved its storage unfit. Without them, a
+ * restarted replica would vote and answer until the peers had proved it again, or forever if they are down.
  */
 import {join} from 'node:path';
 import {storageLostError} from '../../common/errors.ts';

@@ -7,7 +7,9 @@ type LivePeer = {readonly storageId: string; readonly deliveredSlot: Slot};
 /** The peers with a recent heartbeat. */
 export type LivePeers = ReadonlyMap<ReplicaId, LivePeer>;
 
-/** The result of `VoterPolicy.replace`. `absent` lists the replicas to be replaced that are not responding. */
+/**
+ * The result of `VoterPolicy.replace`. `absent` lists the replicas to be replaced that are not responding.
+ */
 export type ReplaceResult =
 	| {readonly ok: true}
 	| {readonly ok: false; readonly reason: string; readonly absent?: readonly ReplicaId[]};
@@ -136,7 +138,9 @@ export class VoterPolicy<Command> {
 		this.#isPaused = false;
 	}
 
-	/** Makes these replicas voters with their current storage. Repeat it on the leader until the result is `ok`. */
+	/**
+	 * Makes these replicas voters with their current storage. Repeat it on the leader until the result is `ok`.
+	 */
 	replace(ids: readonly ReplicaId[]): ReplaceResult {
 		const {core, changeVoters} = this.#options;
 		const {options, proposer, voters} = core;

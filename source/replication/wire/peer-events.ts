@@ -12,7 +12,7 @@ import type {SlowSync} from '../latency/sync-timer.ts';
  *   storageLost  server -> dialer   proof that the dialer's journal was once longer than it is now
  *   released     server -> dialer   proof that the log has released the dialer from the cluster
  *   message      server -> dialer   a packet of messages; see packet-codec.ts
- *   peerReport   server -> dialer   after the welcome, at intervals, and on news of the disk or the `founding`
+ *   peerReport server -> dialer after the welcome, at intervals, and on news of the disk or the `founding`
  *
  * See authentication.ts for the proofs, and versions.ts for peers of another version.
  */

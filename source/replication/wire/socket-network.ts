@@ -36,7 +36,9 @@ export type SocketNetworkOptions = {
 	readonly query?: Readonly<Record<string, string>>;
 };
 
-/** The frame size limit for dialers, which send only a hello. A longer frame closes the connection unparsed. */
+/**
+ * The frame size limit for dialers, which send only a hello. A longer frame closes the connection unparsed.
+ */
 const maxHelloBytes = 16_384;
 const maxFrameBytes = 16_777_216;
 /** A slow peer whose send queue exceeds one of these limits is disconnected, and may reconnect. */
@@ -137,8 +139,8 @@ export class SocketNetwork implements Network {
 }
 
 /**
- * Hangs up on a dialer that sends anything but CONNECT, one hello and answers to our pings before it is admitted.
- * This watches the transport, which keeps reading while a refused connection closes.
+ * Hangs up on a dialer that sends anything but CONNECT, one hello and answers to our pings before it is
+ * admitted. This watches the transport, which keeps reading while a refused connection closes.
  */
 function expectHandshake(conn: EngineConnection): void {
 	const {socket} = conn.request;

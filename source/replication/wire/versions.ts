@@ -12,8 +12,8 @@ export function negotiateVersions(current: number, oldest = 0) {
 	const previous = current - 1;
 	return {
 		/**
-		 * Returns the version for the challenge. `announced` is untrusted. An older dialer is offered the previous
-		 * version even if that is unsupported, so that it sends its hello and is told why it is refused.
+		 * Returns the version for the challenge. `announced` is untrusted. An older dialer is offered the
+		 * previous version even if that is unsupported, so that it sends its hello and is told why it is refused.
 		 */
 		chooseVersion: (announced: unknown): number => (Number(announced) >= current ? current : previous),
 		isSupported: (version: number): boolean => version <= current && version >= Math.max(previous, oldest),

@@ -4,7 +4,10 @@ import {maxUnread} from '../update/unread.ts';
 /** How many messages /unread prints. */
 const pageMessages = 20;
 
-/** A message that was unread at the start. Its text is read again when it is printed, since it may be deleted by then. */
+/**
+ * A message that was unread at the start. Its text is read again when it is printed, since it may be deleted
+ * by then.
+ */
 export type UnreadMessage = {
 	readonly position: number;
 	/** The name of its conversation in read marks; see `markNameOf`. */
@@ -24,7 +27,10 @@ export class Backlog {
 	/** The conversations in which the person has written, which counts as having read them. */
 	readonly #answered = new Set<string>();
 
-	/** Takes the unread messages, of which the start has shown the `printed` ones. Returns a line that counts them, if any. */
+	/**
+	 * Takes the unread messages, of which the start has shown the `printed` ones. Returns a line that counts
+	 * them, if any.
+	 */
 	begin(unread: readonly UnreadMessage[], printed: ReadonlySet<number>): string | undefined {
 		const groups = [...Map.groupBy(unread, ({name}) => name).values()];
 		const isShown = (group: readonly UnreadMessage[]) => group.every(({position}) => printed.has(position));
@@ -57,7 +63,10 @@ export class Backlog {
 		if (isOwn) this.#answered.add(name);
 	}
 
-	/** The read position of each conversation. A new message does not move it past older ones that are still unread. */
+	/**
+	 * The read position of each conversation. A new message does not move it past older ones that are still
+	 * unread.
+	 */
 	get positions(): ReadonlyMap<string, number> {
 		const behind = new Set(this.#waiting.map(({name}) => name).filter(name => !this.#answered.has(name)));
 		return new Map([...this.#caughtUp, ...[...this.#lastPrinted].filter(([name]) => !behind.has(name))]);

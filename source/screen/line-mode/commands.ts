@@ -47,7 +47,10 @@ export type ParsedLine =
 const ownNameOf = (word: string): OwnName | undefined =>
 	ownNames.find(name => word.length > 1 && name.startsWith(word.toLowerCase()));
 
-/** Parses a line that is none of `ownCommands`. `/s` is short for /status, although /send and /set start like it. */
+/**
+ * Parses a line that is none of `ownCommands`. `/s` is short for /status, although /send and /set start like
+ * it.
+ */
 const parseShared = (text: string, idLimit: number): ParsedInput =>
 	parseInput(text.replace(/^\/s(?!\S)/i, '/status'), idLimit, sharedCommands);
 
@@ -61,7 +64,10 @@ const unreadHelp = '/unread [clear]: print the next messages that you have misse
 /** The other settings concern only the TUI. */
 export const settingHelp = `/set notify [${notifyLevels.join('|')}]: which messages of this conversation ring the bell`;
 
-/** Returns the answer to /help, or undefined if `topic` is a command of the table, which the reducer describes. */
+/**
+ * Returns the answer to /help, or undefined if `topic` is a command of the table, which the reducer
+ * describes.
+ */
 export function helpLines(topic = ''): readonly string[] | undefined {
 	const own = ownNameOf(topic.replace(/^\//, ''));
 	if (own !== undefined) return [describeOwn(own)];
@@ -78,7 +84,9 @@ export function helpLines(topic = ''): readonly string[] | undefined {
 	];
 }
 
-/** Parses a line. One that starts with a blank or was pasted counts as text, about which the reducer may ask. */
+/**
+ * Parses a line. One that starts with a blank or was pasted counts as text, about which the reducer may ask.
+ */
 export function parseTypedLine(
 	{text, isPasted, hasStrayKey}: TypedLine,
 	{monitor, info}: ScreenInput,
@@ -110,7 +118,10 @@ function parseOwn(name: OwnName, rest: string): ParsedLine {
 	};
 }
 
-/** Returns the shared command that a line is, if any. It needs no chat, since no shared command names a replica. */
+/**
+ * Returns the shared command that a line is, if any. It needs no chat, since no shared command names a
+ * replica.
+ */
 export function sharedCommandOf({text, isPasted, hasStrayKey}: TypedLine): SlashName | undefined {
 	const parsed = isPasted || hasStrayKey ? undefined : parseShared(text, 0);
 	return parsed?.type === 'command' ? parsed.name : undefined;

@@ -1,6 +1,7 @@
 /**
- * Everything that line mode does differently from the TUI, as a wrapper around the reducer, which does not know of it.
- * Line mode prints all conversations in one stream, has no keys, and can neither draw a dialog nor take back its output.
+ * Everything that line mode does differently from the TUI, as a wrapper around the reducer, which does not
+ * know of it. Line mode prints all conversations in one stream, has no keys, and can neither draw a dialog
+ * nor take back its output.
  */
 
 import {findOriginal} from '../../chat/client/store/message-history.ts';
@@ -87,8 +88,8 @@ export type LineInput = ScreenInput & {
 type Command = Extract<ParsedInput, {type: 'command'}>;
 
 /**
- * Returns line mode's first state. `Backlog` counts the missed messages, so the reducer starts as if its first load
- * were over, and the very first new message can ring the bell.
+ * Returns line mode's first state. `Backlog` counts the missed messages, so the reducer starts as if its
+ * first load were over, and the very first new message can ring the bell.
  */
 export const initialLineState = (
 	nick: string,
@@ -145,7 +146,8 @@ export function onEvent(state: UiState, event: UiEvent, input: ScreenInput): Lin
 	const readMarks = input.info.isReadOnly ? noReadMarks : input.client.readMarks;
 	const result = withOutput(update(state, event, {...input, client: {...input.client, readMarks}}));
 	if (event.type !== 'storeUpdate') return result;
-	// The TUI rewrites its notices about people and incidents in place. Of all that, only new nicks are printed.
+	// The TUI rewrites its notices about people and incidents in place. Of all that, only new nicks are
+	// printed.
 	const people = result.state.people === state.people ? [] : (state.people ?? []);
 	const renames = describeRenames(people, result.state);
 	return {...result, output: renames === '' ? [] : [renames]};
@@ -192,8 +194,8 @@ const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
 
 /**
- * Whether a line has a text that depends on the current conversation. The number of a public message does not count
- * as a destination, because it may be mistyped.
+ * Whether a line has a text that depends on the current conversation. The number of a public message does not
+ * count as a destination, because it may be mistyped.
  */
 function needsDestination(
 	line: TypedLine,
@@ -218,7 +220,10 @@ function mayHidePrivateCommand(text: string): boolean {
 	return name === 'msg' || refersToMessage(name) || /@|\S.*\//s.test(text.normalize('NFKC'));
 }
 
-/** Records that a question has held a line back. The lines behind it wait too if it may lead to a private conversation. */
+/**
+ * Records that a question has held a line back. The lines behind it wait too if it may lead to a private
+ * conversation.
+ */
 function withQuestionedLine(state: UiState, {text}: TypedLine, input: ScreenInput): UiState {
 	const parsed = parseTypedLine({text: text.trimStart()}, input);
 	if (findPrivateCommand(text) !== undefined) return withUnsureDestination(state);
@@ -245,7 +250,8 @@ function refuse(
 			: line.text.trim().split(/\s+/).length >= words;
 	const conversation = destinationOf(next);
 	if (!hasText || (conversation?.startsWith('#') && !original)) return answer(next, reason);
-	// A command that names no existing conversation would only be refused again, so it can be sent only as a text.
+	// A command that names no existing conversation would only be refused again, so it can be sent only as a
+	// text.
 	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || original);
 	if (canRun)
 		return {
@@ -338,8 +344,8 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 			return run(result =>
 				(result.state.conversation.startsWith('#') ? withoutMove : withMove)(result, state),
 			);
-		// The TUI refuses to close a conversation with undelivered messages, because it shows their results only there.
-		// Line mode prints all results, so it hides those messages from the check. It then goes to #main.
+		// The TUI refuses to close a conversation with undelivered messages, because it shows their results only
+		// there. Line mode prints all results, so it hides those messages from the check. It then goes to #main.
 		case 'part':
 			return run(
 				result => withDestinationShown({...result, state: {...result.state, conversation: mainRoom}}),
@@ -384,9 +390,9 @@ const withoutMove = (
 });
 
 /**
- * Runs a command about a message in that message's conversation, since all are printed together. What it sends thus
- * names that conversation, and stays in it if a restore turns it into an ordinary message. A text for a private
- * conversation also takes the user there.
+ * Runs a command about a message in that message's conversation, since all are printed together. What it
+ * sends thus names that conversation, and stays in it if a restore turns it into an ordinary message. A text
+ * for a private conversation also takes the user there.
  */
 function onReference(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {
 	const {name, values} = command;
@@ -400,7 +406,8 @@ function onReference(state: UiState, line: TypedLine, command: Command, input: L
 	const conversation = original ? conversationOf(original, state) : state.conversation;
 	if (conversation === null || (hasText && !original && values.numbers.number !== undefined))
 		return refusal(`not sent: ${describeDenial('messageUnknown')}`);
-	// A wrong number must not take a text out of a private conversation, nor to a group that the user has not seen.
+	// A wrong number must not take a text out of a private conversation, nor to a group that the user has not
+	// seen.
 	const isUnseen = original && isGroup(original) && !input.printedGroups.has(markNameOf(original, state));
 	if (conversation !== state.conversation && hasText && (isUnseen || state.conversation.startsWith('@'))) {
 		const opener = openerOf(labelFrom(original!, conversation, input.client));
@@ -420,6 +427,9 @@ function onReference(state: UiState, line: TypedLine, command: Command, input: L
 	return name === 'delete' && result.held ? answer(state, describeDeletion(original!)) : result;
 }
 
-/** Says how to confirm a deletion. The exclamation mark is spelled out, because a screen reader does not speak it. */
+/**
+ * Says how to confirm a deletion. The exclamation mark is spelled out, because a screen reader does not speak
+ * it.
+ */
 const describeDeletion = ({position, text}: ChatMessage): string =>
 	`not deleted yet: /delete ${position}! (with the exclamation mark) deletes your message "${safeLine(text)}"`;

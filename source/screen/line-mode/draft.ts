@@ -8,15 +8,24 @@ export type TypedLine = {
 	readonly text: string;
 	/** Whether it starts with pasted text; see `Line.isPasted`. */
 	readonly isPasted?: boolean;
-	/** Whether a key such as an arrow was pressed in it, after which the person may believe it to be another line. */
+	/**
+	 * Whether a key such as an arrow was pressed in it, after which the person may believe it to be another
+	 * line.
+	 */
 	readonly hasStrayKey?: boolean;
 	/** Whether the person has already said yes to the question that it raises. */
 	readonly isConfirmed?: boolean;
-	/** Numbers the read in which it arrived. The lines of one read may be a paste that the terminal has not marked. */
+	/**
+	 * Numbers the read in which it arrived. The lines of one read may be a paste that the terminal has not
+	 * marked.
+	 */
 	readonly read?: number;
 };
 
-/** The effect of a key or a paste: the text to write to the terminal, and the line that it has completed, if any. */
+/**
+ * The effect of a key or a paste: the text to write to the terminal, and the line that it has completed, if
+ * any.
+ */
 type Edit = {readonly echo: string; readonly line?: TypedLine};
 
 /** Stands in the draft for a key that has no function, so that the person can see and erase it. */
@@ -28,9 +37,9 @@ const echoOf = (text: string): string =>
 	text.replaceAll('\n', '⏎').replaceAll('\t', ' ').replaceAll(strayKey, '^[');
 
 /**
- * The line that is being typed. It replaces the editor of the terminal driver, which cuts long lines, may erase a part
- * of a letter, and knows no pastes. Like that editor it only appends and erases at the end, so a screen reader says
- * nothing twice.
+ * The line that is being typed. It replaces the editor of the terminal driver, which cuts long lines, may
+ * erase a part of a letter, and knows no pastes. Like that editor it only appends and erases at the end, so a
+ * screen reader says nothing twice.
  */
 export class Draft {
 	#text = '';

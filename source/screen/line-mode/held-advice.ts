@@ -1,4 +1,7 @@
-/** Line mode's advice on the lines that it holds back. `here` and `there` are results of `describeDestination`. */
+/**
+ * Line mode's advice on the lines that it holds back. `here` and `there` are results of
+ * `describeDestination`.
+ */
 
 const adviceOnForce = (number: number, action: string): string =>
 	`/send ${number}! (with the exclamation mark) ${action}`;

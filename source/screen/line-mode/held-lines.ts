@@ -4,7 +4,10 @@ import type {TypedLine} from './draft.ts';
 
 /** Lines that were not sent, in the form in which they outlast their window. */
 export type KeptLines = {
-	/** The conversation that they were typed in, or null if they may be for a private one that was never reached. */
+	/**
+	 * The conversation that they were typed in, or null if they may be for a private one that was never
+	 * reached.
+	 */
 	readonly conversation: string | null;
 	/** The id of the cluster that their message numbers refer to, or null if none was reached. */
 	readonly cluster: string | null;
@@ -18,8 +21,8 @@ type Group = Pick<KeptLines, 'conversation'> & {
 };
 
 /**
- * The lines that wait for /send or /drop, in numbered groups. A group is one line, one paste, or what an earlier window
- * has left, so it is always printed whole before its advice. A number is never used twice.
+ * The lines that wait for /send or /drop, in numbered groups. A group is one line, one paste, or what an
+ * earlier window has left, so it is always printed whole before its advice. A number is never used twice.
  */
 export class HeldLines {
 	readonly #groups = new Map<number, Group>();
@@ -41,7 +44,9 @@ export class HeldLines {
 		return [...this.#groups.values()].reduce((sum, {lines, origin}) => sum + (origin ? 0 : lines.length), 0);
 	}
 
-	/** Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group. */
+	/**
+	 * Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group.
+	 */
 	add(line: TypedLine, conversation: string | null, number = 0): number {
 		const group = this.#groups.get(number);
 		group?.lines.push(line);

@@ -45,7 +45,9 @@ import {
 } from './held-advice.ts';
 import {HeldLines, type KeptLines} from './held-lines.ts';
 
-/** A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`). */
+/**
+ * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
+ */
 export type ShownMessage = ChatMessage & {readonly room: string};
 
 export type LineScreenOptions = {
@@ -79,9 +81,9 @@ type Task = 'rename' | 'ignore' | 'original' | 'history';
 const retryDelayMs = 1000;
 
 /**
- * Line mode for a person, without a terminal: runs entered lines through the reducer in order, and only ever appends
- * output. Every line that is not blank is in exactly one state: it waits for its turn, is held back, or has run, which
- * puts a message into the outbox. The first two are stored through `kept`.
+ * Line mode for a person, without a terminal: runs entered lines through the reducer in order, and only ever
+ * appends output. Every line that is not blank is in exactly one state: it waits for its turn, is held back,
+ * or has run, which puts a message into the outbox. The first two are stored through `kept`.
  */
 export class LineScreen {
 	readonly backlog = new Backlog();
@@ -98,11 +100,17 @@ export class LineScreen {
 	#arrivals: ChatMessage[] = [];
 	#state: UiState;
 	#phase: 'starting' | 'open' | 'closed' = 'starting';
-	/** The newest group since the destination became unsure. `read` is set if the other lines of that read may join it. */
+	/**
+	 * The newest group since the destination became unsure. `read` is set if the other lines of that read may
+	 * join it.
+	 */
 	#lastHeld: {readonly number: number; readonly read: number | undefined} | undefined;
 	/** See `TypedLine.read`. */
 	#reads = 0;
-	/** Whether the person has chosen the conversation since their last line that may have been for an unknown one. */
+	/**
+	 * Whether the person has chosen the conversation since their last line that may have been for an unknown
+	 * one.
+	 */
 	#isDestinationChosen = false;
 	#aside: string | undefined;
 	/** The groups of held lines that have grown, and still need their advice. */
@@ -160,13 +168,18 @@ export class LineScreen {
 		this.#arrivals = this.#arrivals.concat(messages);
 	}
 
-	/** See the function `conversationOf`. The state may lag behind the store, and what is printed cannot be corrected. */
+	/**
+	 * See the function `conversationOf`. The state may lag behind the store, and what is printed cannot be
+	 * corrected.
+	 */
 	conversationOf(message: ChatMessage): string | null {
 		const renames = this.#options.store.correspondents.ownRenames;
 		return conversationOf(message, {ownNicks: this.#state.ownNicks, renames});
 	}
 
-	/** Prints those of the messages that the user follows, or all that they have asked for with `isRequested`. */
+	/**
+	 * Prints those of the messages that the user follows, or all that they have asked for with `isRequested`.
+	 */
 	show(messages: readonly ChatMessage[], {isRequested = false} = {}): readonly ShownMessage[] {
 		const input = this.input;
 		const shown = messages.flatMap(message => {
@@ -275,7 +288,9 @@ export class LineScreen {
 		this.#awaited = awaited;
 	}
 
-	/** Returns whether a line can run now, and starts to load what it lacks. An outage alone delays no message. */
+	/**
+	 * Returns whether a line can run now, and starts to load what it lacks. An outage alone delays no message.
+	 */
 	#prepare(parsed: ParsedLine): boolean {
 		const name = parsed.type === 'command' ? parsed.name : undefined;
 		// Only a line that depends on nobody's name can do without the start.

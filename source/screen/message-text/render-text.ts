@@ -2,7 +2,8 @@
  * Turns the untrusted text of a message into rows: it is sanitized, styled (`markdown.ts`, `links.ts`),
  * wrapped and folded. Styles and links stay data until the terminal or the browser draws them.
  *
- * A crafted message is slow to lay out, so a stream of them, or a page of search results, can stall the screen.
+ * A crafted message is slow to lay out, so a stream of them, or a page of search results, can stall the
+ * screen.
  */
 import {safeText} from '../../common/text/safe-text.ts';
 import {formatHintKey, type KeyboardKind} from '../key-names.ts';
@@ -22,7 +23,9 @@ type TextOptions = {
 	readonly width: number;
 	/** The prefix of the first row, such as time and nick. */
 	readonly head: Row;
-	/** The column at which the other rows start, except for wide code and links. The head may extend beyond it. */
+	/**
+	 * The column at which the other rows start, except for wide code and links. The head may extend beyond it.
+	 */
 	readonly margin: number;
 	readonly tone: Tone;
 	readonly format: TextFormat;
@@ -43,8 +46,8 @@ const minWidth = 8;
 const gutterWidth = 2;
 
 /**
- * Sanitizes and lays out the untrusted text of one message. Every line after the first, and every row below the
- * head, starts with a gutter, so that the text cannot imitate another message.
+ * Sanitizes and lays out the untrusted text of one message. Every line after the first, and every row below
+ * the head, starts with a gutter, so that the text cannot imitate another message.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
 	const {head, margin, width} = options;

@@ -13,7 +13,9 @@ import {MessageList} from './message-list.ts';
 import {unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 
-/** Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms. */
+/**
+ * Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms.
+ */
 export function chatPane(
 	state: UiState,
 	input: ScreenInput,
@@ -43,7 +45,10 @@ export function chatPane(
 /** The columns that the conversation's name keeps before the date is shown. */
 const minTitleWidth = 12;
 
-/** Returns the date of the topmost message, at position `from`, unless it is today's. Its divider may be off screen. */
+/**
+ * Returns the date of the topmost message, at position `from`, unless it is today's. Its divider may be off
+ * screen.
+ */
 function dateLabel(from: number, state: UiState, input: ScreenInput, following: Row): Row {
 	const entries = entriesIn(state, input);
 	const index = indexOfPosition(entries, from);

@@ -70,7 +70,9 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	return createPane(size, visible, {title: [span('Rooms', 'bold')], footer: unreadSpans(hidden)});
 }
 
-/** Builds the pane that lists the people in the current conversation, and below them those who are offline. */
+/**
+ * Builds the pane that lists the people in the current conversation, and below them those who are offline.
+ */
 export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
 	const people = peopleIn(state.conversation, client);
 	const entryOf = (nick: string, suffix = '') =>

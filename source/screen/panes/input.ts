@@ -32,7 +32,10 @@ export type InputBox = {
 
 const maxTextRows = 6;
 
-/** Returns the wrapped input line: the rows that name its readers, if any, and those around the cursor that fit in `maxRows`. */
+/**
+ * Returns the wrapped input line: the rows that name its readers, if any, and those around the cursor that
+ * fit in `maxRows`.
+ */
 export function inputBox(state: UiState, input: ScreenInput, width: number, maxRows: number): InputBox {
 	const {line} = current(state);
 	const {destination, name, rows: readers, namesAll} = promptOf(state, input);

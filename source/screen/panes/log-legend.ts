@@ -2,8 +2,8 @@ import {glyphs} from '../text/glyphs.ts';
 import {type Row, rowWidth, span} from '../text/text-rows.ts';
 
 /**
- * How each state of a slot on a replica is shown, in the order of the legend, which uses the shorter `legend`. Green
- * is applied, yellow is waiting and red is missing.
+ * How each state of a slot on a replica is shown, in the order of the legend, which uses the shorter
+ * `legend`. Green is applied, yellow is waiting and red is missing.
  */
 export const looks = {
 	applied: {label: 'applied', legend: 'applied', tone: 'good'},

@@ -1,10 +1,10 @@
 import type {ClientSnapshot} from '../../chat/client/store/client-store.ts';
 import {includesName, labelOf, toConversationName} from '../../chat/model/people/names.ts';
 import type {Presence} from '../../chat/model/protocol/events.ts';
-import {annotatedText} from '../../chat/model/text/plain-text.ts';
 import {namesOf} from '../../chat/model/state/group-names.ts';
 import {foldName, mainRoom} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
+import {annotatedText} from '../../chat/model/text/plain-text.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/text/safe-text.ts';
 import {formatDate, formatTime, type SessionInfo} from '../cluster-view.ts';
@@ -117,7 +117,10 @@ function sentence(people: readonly Presence[], predicate: string): string {
 	return `${names.length === 0 ? '' : `${names.join(', ')} and `}${last} ${predicate}`;
 }
 
-/** Returns the lines of a message's text. All but the first are indented, so that none can pass for another message. */
+/**
+ * Returns the lines of a message's text. All but the first are indented, so that none can pass for another
+ * message.
+ */
 export const rowsOf = (message: ChatMessage): readonly string[] =>
 	annotatedText(message)
 		.split('\n')

@@ -27,7 +27,10 @@ import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 
 const maxPaneWidth = 140;
 const maxNameWidth = 16;
-/** The fewest columns for a result's text beside its labels. If there are fewer, the text gets a row of its own. */
+/**
+ * The fewest columns for a result's text beside its labels. If there are fewer, the text gets a row of its
+ * own.
+ */
 const minTextWidth = 30;
 
 const helpLines = [
@@ -132,7 +135,9 @@ function excerpt(untrusted: string, words: readonly string[], width: number): Ro
 	return rowWidth(rest) > width ? [...sliceRow(rest, 0, width - 1).row, more] : rest;
 }
 
-/** Cuts a text to a few rows around its first match. Laying out all of a long result would stall every frame. */
+/**
+ * Cuts a text to a few rows around its first match. Laying out all of a long result would stall every frame.
+ */
 function nearFirstMatch(text: string, words: readonly string[], width: number): string {
 	const characters = Array.from(text);
 	const step = width + Math.max(0, ...words.map(word => word.length));

@@ -28,8 +28,8 @@ export const roomChoices = ({conversations}: UiState, {client}: ScreenInput): re
 		.map(name => choice(name, describeRoom(name, client)));
 
 /**
- * Returns nick completions: recent authors first, then those who are present, then everybody else who is known. The
- * user's own nicks and former nicks are offered only once they are `typed` in full.
+ * Returns nick completions: recent authors first, then those who are present, then everybody else who is
+ * known. The user's own nicks and former nicks are offered only once they are `typed` in full.
  */
 export function nickChoices(
 	{conversations, ownNicks, renames}: UiState,

@@ -54,7 +54,10 @@ export function completionsFor(state: UiState, input: ScreenInput, isRequested: 
 const startsWith = (text: string, prefix: string): boolean =>
 	[text, text.replace(/^#/, '')].some(each => searchable(each).startsWith(searchable(prefix)));
 
-/** Returns the choices that start with `word`. A name that is already complete comes first, so that Tab keeps it. */
+/**
+ * Returns the choices that start with `word`. A name that is already complete comes first, so that Tab keeps
+ * it.
+ */
 function matching(choices: readonly Completion[], word: string): readonly Completion[] {
 	const rankOf = ({text}: Completion) =>
 		Number(text === word) + Number(includesName([word, `#${word}`], text));

@@ -38,7 +38,8 @@ export type MenuEntry = {
 /**
  * Returns the menu entries that match `filter`, ranking name matches above description matches. An empty
  * filter lists all commands and the current view's keys: in a cluster view, commands with a shortcut come
- * first, and in the chat the faults do, if they are enabled. Commands disabled by --read-only always come last.
+ * first, and in the chat the faults do, if they are enabled. Commands disabled by --read-only always come
+ * last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf(leaveMode(state));

@@ -88,7 +88,9 @@ export const commandGroups = Object.entries(groups).map(
 	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
 );
 
-/** Returns why a command is not for this user, or null if it is. Such a command is both hidden and refused. */
+/**
+ * Returns why a command is not for this user, or null if it is. Such a command is both hidden and refused.
+ */
 export function refusalOfRole(name: SlashName, role: SessionRole): string | null {
 	const {isForOperators, isAboutCluster} = commandOf(name);
 	if (role.browser?.hasCommand(name) === false) return 'not available on this page';
@@ -127,7 +129,10 @@ const takesText = (name: SlashName): boolean => slashArgumentsOf(name).at(-1)?.r
 /** The commands with which people who know other chats try to write to somebody. */
 const guessesAtMsg = ['dm', 'pm', 'say', 'tell', 'to', 'whisper'];
 
-/** Whether `word` begins such a command, as in `/to bob TEXT` or `/sa bob TEXT`, which must not run /topic or /save. */
+/**
+ * Whether `word` begins such a command, as in `/to bob TEXT` or `/sa bob TEXT`, which must not run /topic or
+ * /save.
+ */
 function mayGuessAtMsg(word: string): boolean {
 	const typed = word.replace(/^\//, '').toLowerCase();
 	return guessesAtMsg.some(name => name.startsWith(typed));

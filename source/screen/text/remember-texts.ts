@@ -1,6 +1,6 @@
 /**
- * Caches the results of a pure function of a text. The cache starts afresh after `maxCount` texts, and skips those
- * longer than `maxLength`.
+ * Caches the results of a pure function of a text. The cache starts afresh after `maxCount` texts, and skips
+ * those longer than `maxLength`.
  */
 export function rememberTexts<Result>(
 	compute: (text: string) => Result,

@@ -1,6 +1,6 @@
 /**
- * Segmenting and measuring text by Unicode's rules is slow, but most characters never join their neighbours. Text is
- * therefore cut into short pieces that can be handled independently, and whose results are cached.
+ * Segmenting and measuring text by Unicode's rules is slow, but most characters never join their neighbours.
+ * Text is therefore cut into short pieces that can be handled independently, and whose results are cached.
  */
 import {loadStringWidth} from '../../chat/model/text/packages.cjs';
 import {rememberTexts} from './remember-texts.ts';
@@ -14,14 +14,20 @@ const joining =
 const unit = `(?:${styleOrLink.source}|.)`;
 const piece = new RegExp(`${unit}(?:(?:(?<=${joining.source})|(?=${joining.source}))${unit})*`, 'gsu');
 
-/** Cuts a text into pieces without splitting a grapheme cluster, a style or a link. Most pieces are one character. */
+/**
+ * Cuts a text into pieces without splitting a grapheme cluster, a style or a link. Most pieces are one
+ * character.
+ */
 export const piecesOf = (text: string): readonly string[] => text.match(piece) ?? [];
 
 /** Caches a function of a piece. In V8, a longer substring would keep the whole of its text in memory. */
 export const rememberPieces = <Result>(compute: (piece: string) => Result): ((piece: string) => Result) =>
 	rememberTexts(compute, {maxCount: 10_000, maxLength: 12});
 
-/** Whether a text has only characters of one column: ASCII, Latin, Greek, Cyrillic, box drawing and common symbols. */
+/**
+ * Whether a text has only characters of one column: ASCII, Latin, Greek, Cyrillic, box drawing and common
+ * symbols.
+ */
 export const isNarrow = (text: string): boolean =>
 	/^[ -~\u00c0-\u02af\u0370-\u0482\u048a-\u052f\u2500-\u25fc·∅⌂✗✓↑↻…]*$/.test(text);
 

@@ -31,7 +31,9 @@ export function endOfGrapheme(text: string, index: number): number {
  */
 export const filler = '\ue000';
 
-/** The characters that join the cluster after them (Prepend in UAX #29), for which patterns have no property. */
+/**
+ * The characters that join the cluster after them (Prepend in UAX #29), for which patterns have no property.
+ */
 const prepended =
 	/[\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u0d4e\u{110bd}\u{110cd}\u{111c2}\u{111c3}\u{113d1}\u{1193f}\u{11941}\u{11a84}-\u{11a89}\u{11d46}\u{11f02}]/gu;
 /** The letters that can join the cluster before them: those of Indic scripts, Khmer, Thai and Lao. */
@@ -43,8 +45,9 @@ const joinedLetterCount = (cluster: string): number =>
 	jamoCluster.test(cluster) ? 0 : (cluster.slice(1).match(joiningLetters)?.length ?? 0);
 
 /**
- * Adds a filler for each character that has a column of its own in a terminal, but that Ink and `string-width`
- * overlook because it shares a grapheme cluster. The width of a cluster never depends on the rest of the text.
+ * Adds a filler for each character that has a column of its own in a terminal, but that Ink and
+ * `string-width` overlook because it shares a grapheme cluster. The width of a cluster never depends on the
+ * rest of the text.
  */
 export function withFillers(text: string): string {
 	if (isNarrow(text)) return text;
@@ -70,7 +73,10 @@ export function truncate(text: string, width: number, more = '…'): string {
 	return cut + more;
 }
 
-/** Shortens a name to `width` columns by cutting out its middle, since similar names tend to differ at the end. */
+/**
+ * Shortens a name to `width` columns by cutting out its middle, since similar names tend to differ at the
+ * end.
+ */
 export function truncateName(name: string, width: number): string {
 	if (widthOf(name) <= width) return name;
 	const end = [...graphemesOf(name)];
@@ -135,7 +141,10 @@ export const selectedRow = (row: Row, width: number): Row =>
 		span(text, tone === 'bad' || tone === 'alarm' ? 'alarm' : 'selected'),
 	);
 
-/** Wraps a line that starts at the column `offset`. Words longer than `width` are split. Returns at least one line. */
+/**
+ * Wraps a line that starts at the column `offset`. Words longer than `width` are split. Returns at least one
+ * line.
+ */
 export function wrapText(text: string, width: number, offset = 0): readonly string[] {
 	if (offset + widthOf(text) <= width) return [text];
 	const lines: string[] = [];
@@ -172,7 +181,9 @@ export function wrapText(text: string, width: number, offset = 0): readonly stri
 	return lines;
 }
 
-/** Splits a grapheme cluster that is wider than a row into its characters, each with the marks that sit on it. */
+/**
+ * Splits a grapheme cluster that is wider than a row into its characters, each with the marks that sit on it.
+ */
 const splitWideCluster = (cluster: string, width: number): readonly string[] =>
 	cluster.length === 1 || widthOf(cluster) <= width ? [cluster] : cluster.split(/(?![\p{Mn}\p{Me}])/u);
 

@@ -1,7 +1,7 @@
 /**
- * Several lines in one read may have been typed while a link was stalled, or pasted by a terminal that does not
- * mark pastes. Typed lines must never be joined, and pasted ones must never be sent or run one by one, so the
- * user is asked. Until the answer, all further input is deferred too, in order.
+ * Several lines in one read may have been typed while a link was stalled, or pasted by a terminal that does
+ * not mark pastes. Typed lines must never be joined, and pasted ones must never be sent or run one by one, so
+ * the user is asked. Until the answer, all further input is deferred too, in order.
  */
 import type {ScreenInput} from '../cluster-view.ts';
 import {type KeyboardEvent, maxDeferredEvents, pastedTextOf, textOfEvents} from '../keyboard-events.ts';
@@ -13,7 +13,9 @@ import {withEffects, withToast} from './results.ts';
 const nameOf = (event: KeyboardEvent): string | undefined =>
 	event.type === 'key' && 'name' in event.key ? event.key.name : undefined;
 
-/** Whether the events of one read could also be a paste: they are plain text, with Enter between two lines. */
+/**
+ * Whether the events of one read could also be a paste: they are plain text, with Enter between two lines.
+ */
 export function isAmbiguousRead(events: readonly KeyboardEvent[]): boolean {
 	if (events.some(event => event.type === 'paste' || pastedTextOf(event) === undefined)) return false;
 	const hasText = events.map(event => /\S/.test(pastedTextOf(event)!));
@@ -38,13 +40,18 @@ export function defer(
 	return withEffects({...state, toast: null, mode});
 }
 
-/** Returns to the previous mode. A search repeats its request, because an answer that came meanwhile was dropped. */
+/**
+ * Returns to the previous mode. A search repeats its request, because an answer that came meanwhile was
+ * dropped.
+ */
 function resume(state: InMode<'ambiguous'>): UiState {
 	const {previous} = state.mode;
 	return {...state, mode: previous.type === 'search' ? {...previous, isReading: false} : previous};
 }
 
-/** The arrow keys are deferred as well, in case they turn out to belong to a line that is still being typed. */
+/**
+ * The arrow keys are deferred as well, in case they turn out to belong to a line that is still being typed.
+ */
 const choose = (state: InMode<'ambiguous'>, name: 'left' | 'right'): UpdateResult =>
 	defer(state, [{type: 'key', key: {name}}], name === 'right' && state.mode.choice ? 'pasted' : 'typed');
 

@@ -23,7 +23,9 @@ export function plainChat(state: UiState, input: ScreenInput): string {
 	return transcript(messages.slice(Math.max(0, end - maxPlainMessages), end), input.info);
 }
 
-/** Copies the search match or the last visible message; in a cluster view, the selected replica's state hash. */
+/**
+ * Copies the search match or the last visible message; in a cluster view, the selected replica's state hash.
+ */
 export function copySelection(state: UiState, input: ScreenInput): UpdateResult {
 	if (showsChat(state.view)) {
 		const {anchor, foundPosition} = current(state);
@@ -39,8 +41,8 @@ export function copySelection(state: UiState, input: ScreenInput): UpdateResult 
 }
 
 /**
- * Copies a message in a form that is safe to paste. In a shell, a control character could end a bracketed paste, a
- * final newline could run the text, and code fences would run its output.
+ * Copies a message in a form that is safe to paste. In a shell, a control character could end a bracketed
+ * paste, a final newline could run the text, and code fences would run its output.
  */
 export function copyMessage(state: UiState, message: ChatMessage, input: ScreenInput): UpdateResult {
 	const shown = safeText(message.text, {keepsTabs: true, keepsJoiners: true});

@@ -70,7 +70,9 @@ export function refreshDialog(state: UiState, input: ScreenInput): UiState {
 	return {...state, mode: {type: 'dialog', selectedButton: button, ...confirmation, onConfirm}};
 }
 
-/** Points a fault dialog at the replica whose id was typed, or at all for `a`. Returns null for other text. */
+/**
+ * Points a fault dialog at the replica whose id was typed, or at all for `a`. Returns null for other text.
+ */
 export function chooseReplicas(
 	state: UiState,
 	dialog: DialogState,

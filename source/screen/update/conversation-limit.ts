@@ -7,9 +7,9 @@ const maxUnopened = 100;
 const isClosable = ({name, isJoined}: Conversation): boolean => !isJoined && name.startsWith('#');
 
 /**
- * Closes the rooms beyond `maxUnopened`, so that a flood displaces only itself. It takes them from the people who
- * have opened the most. Among equals it takes the middle one, which spares what came before and after a flood from
- * many identities.
+ * Closes the rooms beyond `maxUnopened`, so that a flood displaces only itself. It takes them from the people
+ * who have opened the most. Among equals it takes the middle one, which spares what came before and after a
+ * flood from many identities.
  */
 export function withoutSurplus(conversations: readonly Conversation[]): readonly Conversation[] {
 	const unopened = conversations.filter(isClosable);
@@ -22,7 +22,8 @@ export function withoutSurplus(conversations: readonly Conversation[]): readonly
 		for (const author of authors.get(conversation)!) counts.set(author, (counts.get(author) ?? 0) + change);
 	};
 	for (const each of unopened) addToCounts(each, 1);
-	// A conversation is ranked by its author with the fewest conversations. One without authors is closed first.
+	// A conversation is ranked by its author with the fewest conversations. One without authors is closed
+	// first.
 	const rankOf = (each: Conversation) => Math.min(...authors.get(each)!.map(author => counts.get(author)!));
 	while (authors.size > maxUnopened) {
 		const byRank = Map.groupBy(authors.keys(), rankOf);

@@ -1,4 +1,6 @@
-/** Signs that a text is not what its writer means to send, or not meant for the conversation that it is in. */
+/**
+ * Signs that a text is not what its writer means to send, or not meant for the conversation that it is in.
+ */
 
 import {foldCase} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
@@ -9,7 +11,10 @@ import {knownNicks} from './people.ts';
 /** Input methods for Chinese and Japanese type `、` or `・` with the slash key. */
 const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
 
-/** Returns the name of a command for private messages that a text has outside code, also in full-width characters. */
+/**
+ * Returns the name of a command for private messages that a text has outside code, also in full-width
+ * characters.
+ */
 export const findPrivateCommand = (text: string): string | undefined =>
 	privateCommand.exec(text.normalize('NFKC').replace(/`[^`]*`/g, ''))?.[1];
 
@@ -17,8 +22,8 @@ export const findPrivateCommand = (text: string): string | undefined =>
 const commandAtWordEnd = /(?<!\S)(\S+)\/(?:msg|query|dm)(?=\s+(\S+))/gi;
 
 /**
- * Removes the URLs and paths that merely end like a private command, as in `/api/query is down` or `src/msg | wc`. If a
- * known name follows, the command may have been typed behind a forgotten draft.
+ * Removes the URLs and paths that merely end like a private command, as in `/api/query is down` or
+ * `src/msg | wc`. If a known name follows, the command may have been typed behind a forgotten draft.
  */
 function withoutPaths(text: string, state: UiState, input: ScreenInput): string {
 	return text.replace(commandAtWordEnd, (match, start: string, next: string) => {
@@ -31,7 +36,9 @@ function withoutPaths(text: string, state: UiState, input: ScreenInput): string 
 	});
 }
 
-/** Whether a line starts with a command that writes privately or may do so, or with an abbreviation of one. */
+/**
+ * Whether a line starts with a command that writes privately or may do so, or with an abbreviation of one.
+ */
 export const startsPrivately = (line: string): boolean =>
 	/^\s*[/、・\\](?:msg?|que(?:ry?)?|dm|rep(?:ly?)?)(?!\S)/i.test(line.normalize('NFKC'));
 
@@ -56,7 +63,10 @@ function doubtAboutDestination(unsure: UnsureDestination | null): string | null 
 	}
 }
 
-/** Returns why the user must confirm that the input line is to be sent, or null. `next` is the state after sending. */
+/**
+ * Returns why the user must confirm that the input line is to be sent, or null. `next` is the state after
+ * sending.
+ */
 export function doubtAboutSending(
 	state: UiState,
 	next: UiState,

@@ -11,7 +11,10 @@ import {showError, showNotice} from './results.ts';
 export const ignoredNicks = ({ignored, renames}: UiState): readonly string[] =>
 	Array.from(ignored, ([person, nick]) => safeNick(renames.nickOf(nick, person)));
 
-/** Sets the ignored people, forgets their unread mentions and loaded messages, and closes the conversations that only these kept open. */
+/**
+ * Sets the ignored people, forgets their unread mentions and loaded messages, and closes the conversations
+ * that only these kept open.
+ */
 export function withIgnored(state: UiState, ignored: IgnoredPeople): UiState {
 	const added = state.messages.filter(({author}) => ignored.has(author) && !state.ignored.has(author));
 	const conversations = state.conversations.flatMap(each => {

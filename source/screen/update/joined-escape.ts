@@ -20,8 +20,9 @@ function invitesEscape(state: UiState): boolean {
 }
 
 /**
- * Takes the result of the binding for Alt and a letter. Returns null if the key is to be read as Esc and that letter,
- * because it has done nothing. In a run of such keys it is not, since somebody who moves by words may overshoot.
+ * Takes the result of the binding for Alt and a letter. Returns null if the key is to be read as Esc and that
+ * letter, because it has done nothing. In a run of such keys it is not, since somebody who moves by words may
+ * overshoot.
  */
 export function withAltLetter(
 	before: UiState,

@@ -133,7 +133,10 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	return withCurrent(next, {line, anchor, unreadCount: 0});
 }
 
-/** Renames a conversation. If its `openedAs` turns out to mean somebody else, the draft moves to their conversation. */
+/**
+ * Renames a conversation. If its `openedAs` turns out to mean somebody else, the draft moves to their
+ * conversation.
+ */
 function followRenames(conversation: Conversation, renames: Renames): readonly Conversation[] {
 	const {openedAs = conversation.name, line} = conversation;
 	const name = renames.conversationOf(conversation.name);

@@ -5,7 +5,10 @@ import type {ChatMessage} from '../../chat/model/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {UiState} from '../state.ts';
 
-/** Applies the recent amendments. If some behind position `seen` are no longer known, the messages are read again. */
+/**
+ * Applies the recent amendments. If some behind position `seen` are no longer known, the messages are read
+ * again.
+ */
 export function withReadMessagesAmended(state: UiState, seen: number, {client}: ScreenInput): UiState {
 	const {mode, lookup} = state;
 	if (mode.type !== 'search' && !lookup?.found) return state;

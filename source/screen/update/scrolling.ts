@@ -87,8 +87,9 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 }
 
 /**
- * Scrolls to the message that matches `goal`; for a mention, to the one before the last match. If the scan reaches
- * messages that are not loaded, it starts an asynchronous search of the full history, which ends with a `found` event.
+ * Scrolls to the message that matches `goal`; for a mention, to the one before the last match. If the scan
+ * reaches messages that are not loaded, it starts an asynchronous search of the full history, which ends with
+ * a `found` event.
  */
 export function find(state: UiState, input: ScreenInput, goal: SearchGoal): UpdateResult {
 	const by = goal.type === 'first' ? 1 : -1;

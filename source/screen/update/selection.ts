@@ -25,7 +25,9 @@ type Action = (selection: Selection) => UpdateResult;
 /** The hint of an action; false if it does not apply. */
 type Label = (selection: Selection) => string | false;
 
-/** Selects the previous (-1) or next (1) message, or loads it first. Passing the last one ends the selection. */
+/**
+ * Selects the previous (-1) or next (1) message, or loads it first. Passing the last one ends the selection.
+ */
 const move =
 	(by: -1 | 1): KeyHandler<InMode<'message'>> =>
 	(state, input) => {
@@ -39,7 +41,9 @@ const move =
 
 const endSelection = (state: UiState): UpdateResult => scrollToEnd(leaveMode(state));
 
-/** Binds keys to an action on the selected message. The action ends the selection, so that text can follow. */
+/**
+ * Binds keys to an action on the selected message. The action ends the selection, so that text can follow.
+ */
 function action(keys: readonly string[], description: string, act: Action, label?: Label) {
 	const handler: KeyHandler<InMode<'message'>> = (state, input) => {
 		const message = messageAt(input.client.entries, state.mode.position);
@@ -94,7 +98,8 @@ const back = [['escape', 'ctrl+c'], 'back to the input line', endSelection, 'bac
 
 /**
  * Key bindings for the selected message, in hint bar order. None is a character, because the user may start
- * typing without noticing the selection. Nothing that writes uses Alt, which looks like Esc before a character.
+ * typing without noticing the selection. Nothing that writes uses Alt, which looks like Esc before a
+ * character.
  */
 export const selectionKeys: NonNullable<KeyTable['message']> = [
 	action(['enter'], 'reply', run('reply'), each => canRefer(each) && 'reply'),

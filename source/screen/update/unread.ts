@@ -29,7 +29,10 @@ type Arrivals = {
 export const markNameOf = (message: ChatMessage, state: UiState): string | null =>
 	isGroup(message) ? groupKey(message.target!.readers!) : conversationOf(message, state);
 
-/** Returns the position up to which the user's devices have reported each conversation as read; see `markNameOf`. */
+/**
+ * Returns the position up to which the user's devices have reported each conversation as read; see
+ * `markNameOf`.
+ */
 export function readPositionsOf({renames}: UiState, {client}: ScreenInput): Map<string | null, number> {
 	const positions = new Map<string | null, number>();
 	for (const [room, position] of client.readMarks) {
@@ -54,8 +57,8 @@ function unreadAmong({messages, edited = []}: Arrivals, state: UiState, input: S
 }
 
 /**
- * Updates the unread counts of background conversations, and the unread mentions of all. A message may open its
- * conversation, and one that the user sent from another client marks everything before it as read.
+ * Updates the unread counts of background conversations, and the unread mentions of all. A message may open
+ * its conversation, and one that the user sent from another client marks everything before it as read.
  */
 export function withUnread(state: UiState, {messages, edited = []}: Arrivals, input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
@@ -85,8 +88,8 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 }
 
 /**
- * Marks what precedes one of the user's own messages as read. Returns undefined for a message that is older than the
- * unread ones of a background conversation, and so must not change it.
+ * Marks what precedes one of the user's own messages as read. Returns undefined for a message that is older
+ * than the unread ones of a background conversation, and so must not change it.
  */
 function withOwnMessage(
 	conversation: Conversation,
@@ -116,7 +119,10 @@ function withUnreadMessage(
 	return {...counted, mentions: [...others, {position, since, author}].slice(-maxUnreadMentions)};
 }
 
-/** Like `withUnread`, for a page of missed messages, which are older than the live ones that are already counted. */
+/**
+ * Like `withUnread`, for a page of missed messages, which are older than the live ones that are already
+ * counted.
+ */
 export function withMissedPage(state: UiState, page: readonly ChatMessage[], input: ScreenInput): UiState {
 	const {lastPosition} = state;
 	const missedThrough = state.firstLoad?.missedThrough ?? lastPosition;
@@ -126,7 +132,8 @@ export function withMissedPage(state: UiState, page: readonly ChatMessage[], inp
 	);
 	const answered = new Set(live.filter(each => isByUser(each, state, input)).map(nameOf));
 	const next = withUnread(state, {messages: page.filter(each => !answered.has(nameOf(each)))}, input);
-	// An answer in this page clears the whole count of its conversation, so the live messages are counted again.
+	// An answer in this page clears the whole count of its conversation, so the live messages are counted
+	// again.
 	const firstUnreadIn = ({conversations}: UiState, name: string | null) =>
 		conversations.find(each => each.name === name)?.firstUnread ?? Number.POSITIVE_INFINITY;
 	const wasCleared = (name: string | null) =>
@@ -146,8 +153,8 @@ function withMessage(conversation: Conversation, {position}: ChatMessage, since:
 }
 
 /**
- * Returns the loaded messages up to position `last` that were edited after it, and now mention the user. Those
- * that are known to have done so before are left out.
+ * Returns the loaded messages up to position `last` that were edited after it, and now mention the user.
+ * Those that are known to have done so before are left out.
  */
 export const mentionedByEdit = (state: UiState, last: number, input: ScreenInput): readonly ChatMessage[] =>
 	input.client.messages.filter(message => {

@@ -53,7 +53,10 @@ function mayLeadToPrivate(state: UiState, text: string, parsed: ParsedInput, inp
 	}
 }
 
-/** Records that a line has not run. The destination is then unsure if the line could have led to a private conversation. */
+/**
+ * Records that a line has not run. The destination is then unsure if the line could have led to a private
+ * conversation.
+ */
 export const withRefusedLine = (
 	state: UiState,
 	text: string,
@@ -70,8 +73,8 @@ function privateDestinationOf(state: UiState): string | null {
 }
 
 /**
- * Records a switch by Alt and a digit, which terminals also report for Esc and a digit, or for AltGr. `shown` is the
- * state after an ordinary switch.
+ * Records a switch by Alt and a digit, which terminals also report for Esc and a digit, or for AltGr. `shown`
+ * is the state after an ordinary switch.
  */
 export function withSwitchByDigit(state: UiState, shown: UiState, {now}: ScreenInput): UiState {
 	const {unsure} = state;
@@ -102,11 +105,17 @@ export function afterSwitchByDigit(state: UiState, name: string | undefined, {no
 	return /^alt\+\d$/.test(name ?? '') ? state : {...state, unsure: {...unsure, lapsesAt: null}};
 }
 
-/** Marks text that is typed while the destination is unsure, so that it still needs a confirmation if the user returns to it later. */
+/**
+ * Marks text that is typed while the destination is unsure, so that it still needs a confirmation if the user
+ * returns to it later.
+ */
 export const withDoubtIfUnsure = (line: Line, state: UiState): Line =>
 	state.unsure === null ? line : {...line, doubt: 'misplaced'};
 
-/** Ends the doubt about the destination once the user corrects or clears a refused line, since they have then seen the refusal. */
+/**
+ * Ends the doubt about the destination once the user corrects or clears a refused line, since they have then
+ * seen the refusal.
+ */
 export function afterNamedKey(before: UiState, state: UiState): UiState {
 	const hasSeen =
 		before.unsure?.type === 'refused' &&
@@ -117,8 +126,9 @@ export function afterNamedKey(before: UiState, state: UiState): UiState {
 }
 
 /**
- * Closes a question about a message, because the user has gone on with `text`, which the input line is to take. A message
- * continues on a new line. A command cannot, so the questioned line then moves to the history.
+ * Closes a question about a message, because the user has gone on with `text`, which the input line is to
+ * take. A message continues on a new line. A command cannot, so the questioned line then moves to the
+ * history.
  */
 export function withoutQuestion(state: InMode<'dialog'>, text: string, input: ScreenInput): UiState {
 	const next: UiState = {

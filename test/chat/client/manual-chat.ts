@@ -18,9 +18,9 @@ import {completeRequest} from '../../../source/chat/server/endpoint/request-comp
 import {personOf} from '../../support/person-of.ts';
 
 /**
- * Real sessions, connected to the real state machine. The test takes the place of the network, and decides when
- * requests are applied and when alice's store learns of them. A `person` is a label that survives renames; `personOf`
- * makes it an id.
+ * Real sessions, connected to the real state machine. The test takes the place of the network, and decides
+ * when requests are applied and when alice's store learns of them. A `person` is a label that survives
+ * renames; `personOf` makes it an id.
  */
 export class ManualChat {
 	readonly log: ChatMessage[] = [];

@@ -12,8 +12,8 @@ import {secret, startEndpoint} from '../server/endpoint/fixtures.ts';
 import {clusterAt, createClient} from './fixtures.ts';
 
 /**
- * Starts a server that relays a connection to a real endpoint until the welcome, and then hangs up. It answers
- * later connections with the frames that it has recorded.
+ * Starts a server that relays a connection to a real endpoint until the welcome, and then hangs up. It
+ * answers later connections with the frames that it has recorded.
  */
 async function startEavesdropper() {
 	const {port} = await startEndpoint({id: 0});

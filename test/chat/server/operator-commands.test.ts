@@ -5,7 +5,10 @@ import {OperatorCommands} from '../../../source/chat/server/operator-commands.ts
 import {ManualClock} from '../../replication/manual-clock.ts';
 
 const ids = [0, 1, 2];
-/** The state of a healthy leader with two peers. `peerSlots` has the delivered slot of each peer that it hears from. */
+/**
+ * The state of a healthy leader with two peers. `peerSlots` has the delivered slot of each peer that it hears
+ * from.
+ */
 const healthy = {
 	id: 0,
 	phase: 'leading',

@@ -184,7 +184,8 @@ function forge(
 	const isRelayed = forgeries.includes('relay') || failsAfter !== undefined;
 	const replicas = [isRelayed ? {...real!, port: chats[chat]!.relayPort} : real!];
 	const others = [1, 2].map(id => ({...real!, id, host: chats[(chat + id) % 3]!.derivedName}));
-	// A derived name may consist only of digits, and `decodeInvitation` refuses such a host before a join begins.
+	// A derived name may consist only of digits, and `decodeInvitation` refuses such a host before a join
+	// begins.
 	if (forgeries.includes('host') && others.every(({host}) => isHost(host))) replicas.unshift(...others);
 	const forged = {
 		...invitation,
@@ -198,7 +199,9 @@ function forge(
 	};
 }
 
-/** A home directory, whose user operates the first chat, with what each of its selections has meant so far. */
+/**
+ * A home directory, whose user operates the first chat, with what each of its selections has meant so far.
+ */
 class Home {
 	readonly #path = temporaryDirectory();
 	readonly #seen = new Map<string, Observation>();
@@ -241,7 +244,10 @@ class Home {
 		return result !== undefined;
 	}
 
-	/** Checks that a forced join has changed the addresses of at most one folder, and lets its selections follow. */
+	/**
+	 * Checks that a forced join has changed the addresses of at most one folder, and lets its selections
+	 * follow.
+	 */
 	#expectOneMove(before: ReturnType<typeof foldersWithAddresses>, {cluster}: DecodedInvitation): void {
 		const moved = [...foldersWithAddresses()].filter(
 			([name, now]) => !isDeepStrictEqual(now, before.get(name)),

@@ -32,7 +32,8 @@ class Place {
 
 	start(...args: string[]): TestProcess {
 		const ids = [`--reuid=${otherUid}`, `--regid=${otherUid}`, '--clear-groups'];
-		// The checkout may be in a private home. Keys are judged by their owner, so this capability does not help with them.
+		// The checkout may be in a private home. Keys are judged by their owner, so this capability does not help
+		// with them.
 		const reading = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'];
 		const home = {
 			HOME: this.path,

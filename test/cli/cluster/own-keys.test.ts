@@ -12,7 +12,10 @@ import {runCommand, TestProcess} from '../test-process.ts';
 
 const testWithOpenssl = testWithTools(['openssl']);
 
-/** Returns a new private key and its certificate in PEM. `kind` is a curve, or an argument of `openssl req -newkey`. */
+/**
+ * Returns a new private key and its certificate in PEM. `kind` is a curve, or an argument of
+ * `openssl req -newkey`.
+ */
 function createPair(kind: string) {
 	const key = /^(?:P-|secp)/.test(kind) ? ['ec', '-pkeyopt', `ec_paramgen_curve:${kind}`] : [kind];
 	const path = join(temporaryDirectory(), 'key');

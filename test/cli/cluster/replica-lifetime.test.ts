@@ -34,7 +34,9 @@ async function untilStarted(screen: TestTerminal): Promise<void> {
 	await screen.waitUntil(text => !isOffered(text));
 }
 
-/** Waits until Ctrl+C no longer threatens to stop the replicas. The TUI learns of a new owner asynchronously. */
+/**
+ * Waits until Ctrl+C no longer threatens to stop the replicas. The TUI learns of a new owner asynchronously.
+ */
 async function untilDisowned(screen: TestTerminal): Promise<void> {
 	await waitUntil(async () => {
 		screen.write('\u0003');

@@ -46,7 +46,9 @@ export class Machine {
 		return readFileSync(join(this.path, path), 'latin1');
 	}
 
-	/** Returns the matching files by path. By default, these are the ones that a running replica leaves alone. */
+	/**
+	 * Returns the matching files by path. By default, these are the ones that a running replica leaves alone.
+	 */
 	files(pattern = '**/{meta,secret,cluster.json,enrolling}'): Record<string, string> {
 		return Object.fromEntries(globSync(pattern, {cwd: this.path}).map(path => [path, this.read(path)]));
 	}
@@ -88,7 +90,8 @@ export async function startChat(): Promise<{ant: Machine; bee: Machine; cat: Mac
 
 /**
  * Resolves with the stopped founder of a cluster with a new secret, and with the addresses and the TLS key of
- * `machine`'s. `restore` makes such a cluster for several machines, but gives all loopback replicas their votes at once.
+ * `machine`'s. `restore` makes such a cluster for several machines, but gives all loopback replicas their
+ * votes at once.
  */
 export async function createSuccessor(machine: Machine): Promise<Machine> {
 	const founder = new Machine();

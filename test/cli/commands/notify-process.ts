@@ -1,4 +1,7 @@
-/** Runs `notify` with a clock for outages that advances only on request: by a minute for each line of the input. */
+/**
+ * Runs `notify` with a clock for outages that advances only on request: by a minute for each line of the
+ * input.
+ */
 import {createInterface} from 'node:readline';
 import {parseFlags} from '../../../cli/arguments/flags.ts';
 import {notifyOfMessages} from '../../../cli/commands/notify/notify.ts';

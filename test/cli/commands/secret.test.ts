@@ -30,7 +30,10 @@ async function runTrial(folder: string): Promise<void> {
 	cpSync(trial.path, folder, {recursive: true});
 }
 
-/** Starts r0 from `founder`, and the others from copies of its secret. Resolves with the result of sending a message. */
+/**
+ * Starts r0 from `founder`, and the others from copies of its secret. Resolves with the result of sending a
+ * message.
+ */
 async function chatOnMachines(founder: string) {
 	const start = (machine: number, cwd: string, args: readonly string[]) => {
 		const program = new TestProcess(args, {cwd, prefix: machines!.commandPrefix(machine)});

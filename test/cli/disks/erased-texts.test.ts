@@ -16,7 +16,10 @@ import {TestDirectory, TestProcess, waitUntil} from '../test-process.ts';
 
 jest.setTimeout(180_000);
 
-/** How each command keeps the rule. The last tests check that none is missing, and that each `searched` one has run. */
+/**
+ * How each command keeps the rule. The last tests check that none is missing, and that each `searched` one
+ * has run.
+ */
 const coverage: Record<
 	keyof typeof commands,
 	'searched' | 'runs `replica`' | 'reads no messages' | 'has its own chat' | 'documented exception'

@@ -1,6 +1,6 @@
 /**
- * Preloaded into a command with `node --import`. Makes one system call fail on one file or directory, as described by
- * the `DiskFault` in the query of this module's URL.
+ * Preloaded into a command with `node --import`. Makes one system call fail on one file or directory, as
+ * described by the `DiskFault` in the query of this module's URL.
  */
 import fs from 'node:fs';
 import {syncBuiltinESMExports} from 'node:module';
@@ -15,8 +15,8 @@ export type DiskFault = {
 	 */
 	readonly syscall: 'fsync' | 'lookup' | 'open' | 'read' | 'realpath' | 'scandir' | 'search' | 'stat';
 	/**
-	 * A glob pattern, of which the first match fails, or every match for `lookup`. For `search`, the name of a file that
-	 * marks the directory, so that the fault follows it when it is renamed.
+	 * A glob pattern, of which the first match fails, or every match for `lookup`. For `search`, the name of a
+	 * file that marks the directory, so that the fault follows it when it is renamed.
 	 */
 	readonly path: string;
 	readonly errno: keyof typeof constants.errno;

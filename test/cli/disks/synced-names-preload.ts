@@ -1,7 +1,7 @@
 /**
- * Preloaded into a command with `node --import`. Whenever the command syncs its working directory or one below it,
- * prints `synced PATH` to standard error for each entry of that directory. If this module's URL ends in `?failing`,
- * syncs of the working directory itself fail instead.
+ * Preloaded into a command with `node --import`. Whenever the command syncs its working directory or one
+ * below it, prints `synced PATH` to standard error for each entry of that directory. If this module's URL
+ * ends in `?failing`, syncs of the working directory itself fail instead.
  */
 import fs from 'node:fs';
 import {syncBuiltinESMExports} from 'node:module';

@@ -15,7 +15,10 @@ type RunOptions = {
 	readonly isFailing?: boolean;
 };
 
-/** Runs a command that must succeed, and resolves with the paths whose names it has made durable, in that order. */
+/**
+ * Runs a command that must succeed, and resolves with the paths whose names it has made durable, in that
+ * order.
+ */
 async function namesSyncedBy(
 	args: readonly string[],
 	{input = '', isFailing}: RunOptions = {},

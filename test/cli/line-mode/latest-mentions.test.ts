@@ -20,7 +20,9 @@ async function start(chat: IndexedChat, state, known?, options = {}) {
 	return {...cost, known: result.known, texts: result.mentions.map(({text}) => text)};
 }
 
-/** Looks at every message: explicit mentions count anywhere, and others among the last 200 of a joined room. */
+/**
+ * Looks at every message: explicit mentions count anywhere, and others among the last 200 of a joined room.
+ */
 function expectedIn(chat: IndexedChat, state) {
 	const all = chat.currentFor('alice');
 	const rooms = state.conversations.map(({name}) => name);

@@ -1,4 +1,6 @@
-/** Line mode as a person uses it: in a terminal, and under a shell that would run whatever it leaves unread. */
+/**
+ * Line mode as a person uses it: in a terminal, and under a shell that would run whatever it leaves unread.
+ */
 import {generateKeyPairSync, X509Certificate} from 'node:crypto';
 import {once} from 'node:events';
 import {existsSync, readFileSync, writeFileSync} from 'node:fs';
@@ -320,7 +322,10 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 
 describe('the bell', () => {
 	const bellCount = ({rawOutput}: Person) => rawOutput.split('\u0007').length - 1;
-	/** Resolves with the number of bells so far. The answer to /status follows the bells of all printed messages. */
+	/**
+	 * Resolves with the number of bells so far. The answer to /status follows the bells of all printed
+	 * messages.
+	 */
 	const bellsThrough = async (person: Person, printed: RegExp) => {
 		await person.waitUntil(printed);
 		await person.ask('/status', /next line/);

@@ -2,8 +2,8 @@ import {expect} from '@jest/globals';
 import type {TestProcess} from '../test-process.ts';
 
 /**
- * Runs the commands that `restore` has printed, and pastes the ticket. `start` runs the program with some arguments on
- * a host. Resolves with the hosts on which replicas were started.
+ * Runs the commands that `restore` has printed, and pastes the ticket. `start` runs the program with some
+ * arguments on a host. Resolves with the hosts on which replicas were started.
  */
 export async function followRestore(
 	advice: string,

@@ -1,7 +1,7 @@
 /**
- * An operator restores a chat on three machines again and again, with repeats, wrong dates, lagging machines, lost disks,
- * and a machine that misses a restore. An acknowledged message may leave the chat only if a command has said where it
- * is, or no disk has it.
+ * An operator restores a chat on three machines again and again, with repeats, wrong dates, lagging machines,
+ * lost disks, and a machine that misses a restore. An acknowledged message may leave the chat only if a
+ * command has said where it is, or no disk has it.
  */
 import {cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
@@ -22,7 +22,10 @@ type Slip = (typeof slips)[number] | 'machine left out';
 const briefReport =
 	/^data is a new .*\nthe former .*\nanything .* missed is undone.*\n(?:(?:members:|all unused) .*\n)*\n1\. /;
 
-/** Checks what a command says about a former chat with `later` messages that the new one lacks, and returns its count. */
+/**
+ * Checks what a command says about a former chat with `later` messages that the new one lacks, and returns
+ * its count.
+ */
 function countIn(output: string, later: number): number {
 	// Only the directory of this restore may be described, not those of earlier ones.
 	expect(output).not.toMatch(/former chat is in.*former chat is in/s);
@@ -116,7 +119,10 @@ class Operator {
 		return this.#texts(host).filter(text => !this.#restored.has(text)).length;
 	}
 
-	/** Restores on a machine that has lost its data, and whose cluster.json is from before the others were added. */
+	/**
+	 * Restores on a machine that has lost its data, and whose cluster.json is from before the others were
+	 * added.
+	 */
 	async #restoreAlone(host: string): Promise<void> {
 		const config = JSON.parse(readFileSync(this.#path(host, 'cluster.json'), 'utf8'));
 		const replicas = config.replicas.filter((each: {host: string}) => each.host === host);

@@ -7,7 +7,9 @@ import {openReplicaDirectory} from '../../../source/chat/storage/directory/repli
 import {killAtEachStep} from '../../support/kill-at-each-step.ts';
 import {TestDirectory} from '../test-process.ts';
 
-/** Opens a replica's storage as a start does, which checks it against the secret, and resolves with its texts. */
+/**
+ * Opens a replica's storage as a start does, which checks it against the secret, and resolves with its texts.
+ */
 async function textsIn(dataDirectory: string, secretFile?: string): Promise<string> {
 	const {chatLog, unlock} = await openReplicaDirectory({dataDirectory, secretFile, id: 0});
 	await unlock();

@@ -18,14 +18,19 @@ export const test = testWithTools(
 /** The restore as the manual has it. */
 export const documentedSteps = stepsOf('docs/storage.md', 'restore monday', hosts);
 
-/** Three machines with one replica each. Their chat has "january" and "june", and the backup `monday` only the first. */
+/**
+ * Three machines with one replica each. Their chat has "january" and "june", and the backup `monday` only the
+ * first.
+ */
 export class Machines {
 	readonly #root = temporaryDirectory();
 	readonly #isShared: boolean;
 	readonly #replicas = new Map<string, TestProcess>();
 	#ticket = '';
 
-	/** If `isShared`, the machines have one home, and variables give bee and cat data directories of their own. */
+	/**
+	 * If `isShared`, the machines have one home, and variables give bee and cat data directories of their own.
+	 */
 	constructor({isShared = false} = {}) {
 		this.#isShared = isShared;
 	}
@@ -123,7 +128,9 @@ export class Machines {
 		return program.exited;
 	}
 
-	/** Resolves with undefined once the replica listens, or with the result of a command that has ended instead. */
+	/**
+	 * Resolves with undefined once the replica listens, or with the result of a command that has ended instead.
+	 */
 	async #startReplica(host: string, line: string): Promise<ExitResult | undefined> {
 		const program = this.start(host, line);
 		const hasEnded = () => program.process.exitCode !== null;
@@ -146,8 +153,8 @@ export class Machines {
 }
 
 /**
- * Does steps with a slip, and then all steps again, as somebody does who has noticed it. Nothing may be lost but what
- * the backup lacks, and that must have been set aside.
+ * Does steps with a slip, and then all steps again, as somebody does who has noticed it. Nothing may be lost
+ * but what the backup lacks, and that must have been set aside.
  */
 export async function expectRecovery(slipped: readonly Step[]): Promise<void> {
 	const machines = await new Machines().found();

@@ -106,10 +106,16 @@ test('a group from groups.json keeps its draft, its rank in the list and its peo
 	new ConversationFile(path, before).write(
 		initialUiState({nick: 'ann', view: 'chat', theme: 'dark', conversations}),
 	);
-	const {correspondents, conversations: [main, group, ops]} = JSON.parse(readFileSync(path, 'utf8'));
+	const {
+		correspondents,
+		conversations: [main, group, ops],
+	} = JSON.parse(readFileSync(path, 'utf8'));
 	const order = conversations.map(({name}) => name);
 	writeFileSync(path, JSON.stringify({position: 0, conversations: [main, ops]}));
-	writeFileSync(join(dirname(path), 'groups.json'), JSON.stringify({position: 0, correspondents, conversations: [group], order}));
+	writeFileSync(
+		join(dirname(path), 'groups.json'),
+		JSON.stringify({position: 0, correspondents, conversations: [group], order}),
+	);
 	const saved = new ConversationFile(path, after).read()!;
 	expect(saved.conversations.map(({line}) => line.text)).toEqual(['for #main', 'for @bob,eve', 'for #ops']);
 	expect(after.get(user, '@bob')).toBe(bob);

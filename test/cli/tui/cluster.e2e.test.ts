@@ -16,7 +16,9 @@ import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const escapeByte = '\u001b';
 const withoutControls = /^(?:[\r\n]|\P{Cc})*$/u;
-/** Removes the one request to mark pastes, and its reset, which line mode sends to a terminal that it reads. */
+/**
+ * Removes the one request to mark pastes, and its reset, which line mode sends to a terminal that it reads.
+ */
 const withoutPasteMode = (output: string) =>
 	output.replace(`${escapeByte}[?2004h`, '').replace(`${escapeByte}[?2004l`, '');
 /** Extracts each replica's applied slot from the replica table. */

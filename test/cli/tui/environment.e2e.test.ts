@@ -5,7 +5,10 @@ import {filesWith} from '../../support/files-with.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
-/** The variables that Node, React, Ink, chalk, ws and socket.io read, with values that shells export for other programs. */
+/**
+ * The variables that Node, React, Ink, chalk, ws and socket.io read, with values that shells export for other
+ * programs.
+ */
 const environments: readonly Record<string, string>[] = [
 	{},
 	{NODE_ENV: 'development'},
@@ -19,7 +22,10 @@ const environments: readonly Record<string, string>[] = [
 
 /** A notifier or an editor that stores its environment beside itself. */
 const recorder = '#!/bin/sh\nenv > "$0.new" && mv "$0.new" "$0.env"\n';
-/** The variables that `TestTerminal` and the shell set, and those that name this program and a notifier's call. */
+/**
+ * The variables that `TestTerminal` and the shell set, and those that name this program and a notifier's
+ * call.
+ */
 const unrelated =
 	/^(?:PATH|HOME|USER|TERM|LANG|TZ|XDG_STATE_HOME|PAXOS_CHAT_(?:TEST_SETTINGS|COMMAND|CALL)|PWD|SHLVL|_|EDITOR)=/;
 

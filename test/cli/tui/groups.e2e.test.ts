@@ -1,4 +1,3 @@
-
 import {expect, test} from '@jest/globals';
 import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory} from '../test-process.ts';

@@ -7,7 +7,10 @@ import {renderToString, Text} from 'ink';
 import {createElement} from 'react';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
-/** Renders overlapping boxes of styled text several times. Returns the frames, and how much text the last one segmented. */
+/**
+ * Renders overlapping boxes of styled text several times. Returns the frames, and how much text the last one
+ * segmented.
+ */
 function render(ink: string): {readonly frames: readonly string[]; readonly segmented: number} {
 	const script = String.raw`
 		import {createElement as h} from 'react';

@@ -6,7 +6,9 @@ import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 const esc = '\u001b';
 const csi = `${esc}[`;
 
-/** Decodes the reads, in which null stands for a timeout. Named keys and other events are shown as `<name>`. */
+/**
+ * Decodes the reads, in which null stands for a timeout. Named keys and other events are shown as `<name>`.
+ */
 function decoded(...reads: ReadonlyArray<string | null>): string {
 	const decoder = new InputDecoder();
 	return [...reads, null]

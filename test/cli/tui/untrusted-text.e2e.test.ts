@@ -210,7 +210,9 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 	expect(new Set(ends).size).toBe(1);
 });
 
-/** Pages up from the end of a chat with `length` messages, and returns the CPU time per page in milliseconds. */
+/**
+ * Pages up from the end of a chat with `length` messages, and returns the CPU time per page in milliseconds.
+ */
 async function pagingCostOf(length: number, pages: number): Promise<number> {
 	fakes.chat.messages.length = 0;
 	for (let count = 1; count <= length; count++) fakes.chat.add('bob', `message ${count}`);

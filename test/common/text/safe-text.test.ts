@@ -18,7 +18,8 @@ test.each(hostile)('escaping keeps the JSON value and the sanitized form of %s',
 	expect(escapeUnprintable(shown)).toBe(shown);
 });
 
-// This is not among the shared samples, because the fixed format of the chat log leaves these characters unescaped.
+// This is not among the shared samples, because the fixed format of the chat log leaves these characters
+// unescaped.
 test('the invisible controls for hieroglyphs are dropped or escaped', () => {
 	expect(safeText('a\u{13430}b\u{1343f}c')).toBe('abc');
 	expect(escapeUnprintable('\u{13430}')).toBe('\\ud80d\\udc30');

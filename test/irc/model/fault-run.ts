@@ -28,8 +28,8 @@ const replicas = [0, 1, 2];
 const roundMs = 50;
 
 /**
- * Injects faults into three replicas, an invited gateway and the links on both of its sides, while people chat. The
- * seed determines their choices, but not the timing, so a failure comes with its history.
+ * Injects faults into three replicas, an invited gateway and the links on both of its sides, while people
+ * chat. The seed determines their choices, but not the timing, so a failure comes with its history.
  */
 export class FaultRun {
 	readonly #chat: ClosedChat;
@@ -144,7 +144,10 @@ export class FaultRun {
 		for (const link of links) link.break();
 	}
 
-	/** Leaves the gateway only replica 2, which has missed some messages and the linking of these people's phones. */
+	/**
+	 * Leaves the gateway only replica 2, which has missed some messages and the linking of these people's
+	 * phones.
+	 */
 	async #moveToLaggingReplica(linking: readonly string[]): Promise<void> {
 		const {cluster} = this.#chat;
 		await cluster.stop(2);
@@ -226,7 +229,8 @@ export class FaultRun {
 		await this.#zoe.submit('last for all');
 		await this.#chat.cluster.untilCaughtUp();
 		let violations: readonly string[] = [];
-		// Lines of writers who have left may still be queued, so a missing one counts only once the wait has failed.
+		// Lines of writers who have left may still be queued, so a missing one counts only once the wait has
+		// failed.
 		const isCorrect = () => {
 			const log = this.#chat.cluster.messages(0);
 			violations = this.#users.flatMap(user => findViolations(user, log, user.device.endsWith('@laptop')));

@@ -4,7 +4,10 @@ import {GatewayRun, type GatewayStep, missedMessages} from './gateway-run.ts';
 import {type DeviceName, devices, groups, people, rooms} from './model.ts';
 
 const runs = Number(process.env.GATEWAY_RUNS ?? 60);
-/** How long a line may take. It is shorter while a failure is being shrunk, since most attempts then wait in vain. */
+/**
+ * How long a line may take. It is shorter while a failure is being shrunk, since most attempts then wait in
+ * vain.
+ */
 const patienceMs = {searching: 30_000, shrinking: 1500};
 const maxShrinkMs = 1000 * Number(process.env.SHRINK_SECONDS ?? 180);
 

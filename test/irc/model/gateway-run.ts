@@ -24,7 +24,9 @@ export type GatewayStep =
 	| readonly ['login', DeviceName, 'own' | 'first' | PersonName]
 	/** In an `outage`, the connection stays open and loses everything, until the device returns. */
 	| readonly ['leave', DeviceName, 'quit' | 'reset' | 'outage']
-	/** Misses many private messages from another device, and loses the connection at one of them in the replay. */
+	/**
+	 * Misses many private messages from another device, and loses the connection at one of them in the replay.
+	 */
 	| readonly ['break', DeviceName, writer: DeviceName, lostIndex: number]
 	| readonly ['join' | 'part', DeviceName, RoomName]
 	/** A device that is not logged in writes and renames itself without the gateway. */
@@ -44,7 +46,10 @@ type Connection = {
 };
 
 const maxNicks = 8;
-/** The number of messages that a device misses before a `break`: three times as many as a chunk of a replay holds. */
+/**
+ * The number of messages that a device misses before a `break`: three times as many as a chunk of a replay
+ * holds.
+ */
 export const missedMessages = 150;
 const hasEcho = (device: DeviceName) => device.endsWith('phone');
 /** Without message tags, as with irssi, the gateway pings rarely and relies on TCP's acknowledgements. */
@@ -82,8 +87,8 @@ export class GatewayRun {
 	}
 
 	/**
-	 * Resolves with everything that the gateway has sent, or rejects with the first broken rule. A line that is due
-	 * counts as missing after `patienceMs`.
+	 * Resolves with everything that the gateway has sent, or rejects with the first broken rule. A line that is
+	 * due counts as missing after `patienceMs`.
 	 */
 	static async run(steps: readonly GatewayStep[], patienceMs: number): Promise<string> {
 		const run = new GatewayRun(await startChat(), patienceMs);
@@ -97,7 +102,10 @@ export class GatewayRun {
 		}
 	}
 
-	/** Lets everybody return, and get a last message in each stream, behind any line that should not have been sent. */
+	/**
+	 * Lets everybody return, and get a last message in each stream, behind any line that should not have been
+	 * sent.
+	 */
 	async #finish(): Promise<void> {
 		for (const device of devices) {
 			if (!this.#online.has(device)) await this.#takeAndCheck(['login', device, 'own']);
@@ -160,7 +168,10 @@ export class GatewayRun {
 		await this.#changeRooms('join', device, '#main');
 	}
 
-	/** Tries to log in. A client that `fetchesHistory` counts as another device of the same key, and gets no replay. */
+	/**
+	 * Tries to log in. A client that `fetchesHistory` counts as another device of the same key, and gets no
+	 * replay.
+	 */
 	async #connect(device: DeviceName, nick: string, fetchesHistory: boolean): Promise<Connection | undefined> {
 		const connection = this.#dial(device, nick, fetchesHistory);
 		await connection.client.waitFor(/ (?:001|433) |^ERROR/m);
@@ -277,7 +288,9 @@ export class GatewayRun {
 		check('login', this.#isIdOf(last, stored()!.author), `${device} wrote as another person`);
 	}
 
-	/** A person has the id of their first key. After each revocation, they have one that nobody has had before. */
+	/**
+	 * A person has the id of their first key. After each revocation, they have one that nobody has had before.
+	 */
 	#isIdOf({from, revocations}: Message, author: string): boolean {
 		if (revocations === 0) return author === this.#chat.idOf(`${from}@laptop`);
 		const known = this.#laterIds.get(`${from} ${revocations}`);

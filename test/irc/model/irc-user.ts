@@ -3,7 +3,9 @@ import {TestIrcClient} from '../irc-client.ts';
 import type {NamedDevice} from './closed-chat.ts';
 import {type Relay, reset} from './relay.ts';
 
-/** A message that a user has typed. `visit` is the index of its connection, and `at` is in Unix milliseconds. */
+/**
+ * A message that a user has typed. `visit` is the index of its connection, and `at` is in Unix milliseconds.
+ */
 export type TypedLine = {readonly text: string; readonly visit: number; readonly at: number};
 
 type IrcUserOptions = {
@@ -107,7 +109,10 @@ export class IrcUser {
 		this.#client.send(...texts.map(text => `PRIVMSG ${to} :${text}`));
 	}
 
-	/** After `quit` and `end`, the client reads until the gateway closes. Of `vanish`, the gateway notices nothing. */
+	/**
+	 * After `quit` and `end`, the client reads until the gateway closes. Of `vanish`, the gateway notices
+	 * nothing.
+	 */
 	leave(how: 'quit' | 'end' | 'reset' | 'vanish'): void {
 		this.#options.record(`leaves: ${how}`);
 		this.#hasQuit = true;

@@ -1,9 +1,12 @@
 /**
- * The rules of docs/irc.md and docs/security.md for the gateway of a closed chat. The model imports nothing, and
- * learns only what people did and which lines their clients received.
+ * The rules of docs/irc.md and docs/security.md for the gateway of a closed chat. The model imports nothing,
+ * and learns only what people did and which lines their clients received.
  */
 
-/** The owner runs the gateway with the secret. cat has only an invitation's password, and eve has made hers up. */
+/**
+ * The owner runs the gateway with the secret. cat has only an invitation's password, and eve has made hers
+ * up.
+ */
 export const people = ['owner', 'ann', 'bob', 'cat', 'eve'] as const;
 /** Each device has a key, which is its password, and an IRC client. */
 export const devices = [
@@ -44,7 +47,10 @@ export type Message = {
 	readonly typedAt: DeviceName | undefined;
 };
 
-/** Returns a conversation as a device calls it: the room, or the other people, or else the device's own person. */
+/**
+ * Returns a conversation as a device calls it: the room, or the other people, or else the device's own
+ * person.
+ */
 function conversationOf(to: Addressee, device: DeviceName, from: PersonName): Addressee {
 	if (isRoom(to)) return to;
 	const own = personOfDevice(device);

@@ -73,7 +73,10 @@ export class Relay {
 	}
 }
 
-/** Resets a connection. Node cannot do that while it is connecting or shutting down, so it is then just closed. */
+/**
+ * Resets a connection. Node cannot do that while it is connecting or shutting down, so it is then just
+ * closed.
+ */
 export function reset(socket: Socket): void {
 	if (socket.connecting || !socket.writable) socket.destroy();
 	else socket.resetAndDestroy();

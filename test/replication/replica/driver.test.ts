@@ -74,7 +74,9 @@ function startDriver(overrides: Partial<DriverCallbacks<Request, Ping>> = {}, co
 	return {driver, writes, deferred, packets, inputs, obsolete, finishWrite, finishAllWrites};
 }
 
-/** Starts the driver of the leader of view 0. `takeProposals` finishes the writes and returns new proposals. */
+/**
+ * Starts the driver of the leader of view 0. `takeProposals` finishes the writes and returns new proposals.
+ */
 function startLeader() {
 	const {driver, packets, finishAllWrites} = startDriver({}, new CoreHarness(0).lead());
 	const takeProposals = () => {

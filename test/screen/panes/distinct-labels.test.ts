@@ -51,7 +51,10 @@ function listedNicks({members}: ScreenInChat, person: string, nicks: readonly st
 	return table.lists(0).all.people.map(({nick}) => nick);
 }
 
-/** Returns what the screen calls the author of a private message: beside it, in the title, and in the introduction. */
+/**
+ * Returns what the screen calls the author of a private message: beside it, in the title, and in the
+ * introduction.
+ */
 function shownNicks({log, screen}: ScreenInChat, person: string): readonly string[] {
 	const message = log.find(({author}) => author === person);
 	if (!message) return [];

@@ -23,7 +23,10 @@ const message = fc.constantFrom<Partial<ChatMessage>>(
 const batches = fc.array(fc.array(message, {minLength: 1, maxLength: 3}), {minLength: 1, maxLength: 4});
 type Batches = ReadonlyArray<ReadonlyArray<Partial<ChatMessage>>>;
 
-/** Returns what is unread after a restart. `isLiveNext` says for each turn which of the two sources delivers a batch. */
+/**
+ * Returns what is unread after a restart. `isLiveNext` says for each turn which of the two sources delivers a
+ * batch.
+ */
 function unreadAfter(missed: Batches, live: Batches, isLiveNext: readonly boolean[]) {
 	let position = 0;
 	const numbered = (all: Batches) => all.map(batch => batch.map(each => chatMessageOf(++position, each)));

@@ -9,7 +9,9 @@ const erasureUnits = 20_000 / msPerUnit;
 /** The number of long messages that fill more than one section of the chat log. */
 const longMessages = 24;
 
-/** Requires that, after a quiet spell, no file of these replicas holds a text that was deleted or redacted. */
+/**
+ * Requires that, after a quiet spell, no file of these replicas holds a text that was deleted or redacted.
+ */
 export async function requireErased(simulation: Simulation, ids: readonly ReplicaId[]): Promise<void> {
 	const {checker, eventQueue, machines} = simulation;
 	// The quotes keep a text from matching a longer one.
@@ -29,7 +31,10 @@ export async function requireErased(simulation: Simulation, ids: readonly Replic
 	if (remnant) throw new InvariantViolation('a deleted text leaves every file', remnant);
 }
 
-/** Fills several sections of the chat log through these replicas, and deletes messages from them in a random order. */
+/**
+ * Fills several sections of the chat log through these replicas, and deletes messages from them in a random
+ * order.
+ */
 export async function deleteAcrossSections(simulation: Simulation, ids: readonly ReplicaId[]): Promise<void> {
 	const {checker, random} = simulation;
 	const author = new SimulatedClient(simulation, 'author', ids);

@@ -4,7 +4,6 @@ import {encodeValue} from '../../../source/chat/model/protocol/value-codec.ts';
 import {decodeLogLines} from '../../../source/chat/model/state/log-lines.ts';
 import type {StateSnapshot} from '../../../source/chat/model/state/replicated-state.ts';
 import {encodeState} from '../../../source/chat/model/state/state-codec.ts';
-import {violationsIn} from '../../chat/model/state/members-invariants.ts';
 import type {
 	ChatJournalEntry,
 	ChatMessage,
@@ -18,6 +17,7 @@ import type {
 } from '../../../source/chat/model/state/types.ts';
 import type {Configuration, Promised, ReplicaId, Slot, View} from '../../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../../source/consensus/index.ts';
+import {violationsIn} from '../../chat/model/state/members-invariants.ts';
 import {coversSlot, type Reports} from './received-promises.ts';
 
 /** Thrown when an invariant is violated. The message starts with the name of the invariant. */
@@ -115,7 +115,9 @@ export class InvariantChecker {
 	readonly #openings = new Set<string>();
 	/** The simulated user who holds each device. */
 	readonly #users = new Map<string, string>();
-	/** The users who have asked for each nick, and those whom a revocation may therefore have given a new id. */
+	/**
+	 * The users who have asked for each nick, and those whom a revocation may therefore have given a new id.
+	 */
 	readonly #claimants = new Map<string, Set<string | undefined>>();
 	readonly #revokedUsers = new Set<string | undefined>();
 	/** The devices that are not the first of their user. */
@@ -128,7 +130,9 @@ export class InvariantChecker {
 	readonly #lastWrites = new Map<string, Slot>();
 	readonly #removals = new Map<string, Slot>();
 	readonly #positions = new Map<string, number>();
-	/** The ids of the clients that have restarted, and so may not know which sequence numbers they have used. */
+	/**
+	 * The ids of the clients that have restarted, and so may not know which sequence numbers they have used.
+	 */
 	readonly #resumedClients = new Set<string>();
 	/** The refused requests, as "client/session/sequence". Only their numbers may be skipped or reused. */
 	readonly #refused = new Set<string>();
@@ -475,8 +479,9 @@ export class InvariantChecker {
 	}
 
 	/**
-	 * Checks that a reference is declined as unknown or as another person's only if that is true. A message that
-	 * was acknowledged before the reference was submitted is known, whichever replica receives the reference.
+	 * Checks that a reference is declined as unknown or as another person's only if that is true. A message
+	 * that was acknowledged before the reference was submitted is known, whichever replica receives the
+	 * reference.
 	 */
 	declinedForAReason({request: {client, session, target}, acknowledgedBefore}: Submission, denial: Denial) {
 		if (!target?.reference) return;
@@ -789,8 +794,8 @@ export class InvariantChecker {
 
 	/**
 	 * Checks that all replicas have the same state at each slot, whether they applied it or rebuilt it from a
-	 * log. A fetched log may already lack a topic that a later slot is known to redact. The state must also keep the
-	 * invariants of `Members`.
+	 * log. A fetched log may already lack a topic that a later slot is known to redact. The state must also
+	 * keep the invariants of `Members`.
 	 */
 	statesAreEqual(id: ReplicaId, {end, ...content}: StateSnapshot) {
 		const {slot} = end;

@@ -9,7 +9,9 @@ import {SimulatedConnection} from './simulated-connection.ts';
 
 type WireTap = (event: string, data: unknown, connection: SimulatedConnection) => void;
 
-/** A user's computer. It provides the environment for any number of clients, and the faults of their network. */
+/**
+ * A user's computer. It provides the environment for any number of clients, and the faults of their network.
+ */
 export class ClientHost {
 	/** The remote address that replicas see. */
 	readonly address: string;

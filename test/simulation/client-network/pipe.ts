@@ -2,7 +2,9 @@ import {tlsRecordBytes} from '../../../source/common/sockets/tls-records.ts';
 import type {EventQueue} from '../../../source/simulation/event-queue.ts';
 import type {Bottleneck} from './bottleneck.ts';
 
-/** As in production, a connection that delivers nothing for ten seconds is closed. In units of simulated time. */
+/**
+ * As in production, a connection that delivers nothing for ten seconds is closed. In units of simulated time.
+ */
 const keepAliveUnits = 2000;
 
 type PipeOptions = {

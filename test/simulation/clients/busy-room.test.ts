@@ -8,7 +8,10 @@ import {msPerUnit} from '../time-units.ts';
 
 const room = '#team';
 
-/** Starts a closed chat, and counts what its replicas read of their logs. All durations are simulated milliseconds. */
+/**
+ * Starts a closed chat, and counts what its replicas read of their logs. All durations are simulated
+ * milliseconds.
+ */
 async function startRoom(options = {}) {
 	const faults = {
 		...noFaults,

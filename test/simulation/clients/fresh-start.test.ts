@@ -5,7 +5,10 @@ import {clusterSecret} from '../founding.ts';
 import {Simulation} from '../simulation.ts';
 import {msPerUnit} from '../time-units.ts';
 
-/** Starts a chat of three replicas, of which the first skips these slots. Durations are simulated milliseconds. */
+/**
+ * Starts a chat of three replicas, of which the first skips these slots. Durations are simulated
+ * milliseconds.
+ */
 async function startChat(skip: readonly number[] = []) {
 	const simulation = new Simulation(1, 3, noFaults, {checksClients: false, skipHoldTicks: 12_000}).start(
 		skip,

@@ -6,8 +6,8 @@ import {clusterSecret} from '../founding.ts';
 import {Simulation} from '../simulation.ts';
 
 /**
- * Connects clients to the leader of three replicas, and has each send `rounds` messages, one at a time. Returns
- * the work of the whole cluster per message.
+ * Connects clients to the leader of three replicas, and has each send `rounds` messages, one at a time.
+ * Returns the work of the whole cluster per message.
  */
 async function measureCosts(clients: number, rounds: number) {
 	const delay = [1, 1] as const;

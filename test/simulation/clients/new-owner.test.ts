@@ -8,7 +8,9 @@ import {Simulation} from '../simulation.ts';
 
 const declined = {status: 'failed', denial: 'recipientChanged'};
 
-/** Starts a chat in which bob has written to ann and to cat, formerly kitty, and has then closed his client. */
+/**
+ * Starts a chat in which bob has written to ann and to cat, formerly kitty, and has then closed his client.
+ */
 async function startChat() {
 	const simulation = new Simulation(1, 3, noFaults, {checksClients: false, sessions: 100}).start();
 	const host = simulation.clientNetwork.addHost('users');

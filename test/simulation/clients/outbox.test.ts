@@ -32,8 +32,8 @@ async function startChat(seed = 1, sessions = 100) {
 	}
 
 	/**
-	 * Opens a window, which adopts both files. It is killed after `steps` writes and transmissions: from then on,
-	 * it has no effect on the disk or the network.
+	 * Opens a window, which adopts both files. It is killed after `steps` writes and transmissions: from then
+	 * on, it has no effect on the disk or the network.
 	 */
 	function open({
 		steps = Number.POSITIVE_INFINITY,

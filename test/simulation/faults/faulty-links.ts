@@ -125,7 +125,9 @@ export class FaultyLinks implements Links {
 		this.narrow(direction === 'from' ? [id] : ids, direction === 'to' ? [id] : ids, bandwidth);
 	}
 
-	/** Restores all cut links, and clears their slowdowns, bandwidth limits, loss of proposals and `effectOf`. */
+	/**
+	 * Restores all cut links, and clears their slowdowns, bandwidth limits, loss of proposals and `effectOf`.
+	 */
 	heal(): void {
 		this.restoreAll();
 		this.slowdowns.clear();

@@ -9,8 +9,8 @@ export function obsoleteRequestOf({machines}: Simulation, id: ReplicaId) {
 }
 
 /**
- * Requires replicas to drop their obsolete requests within a few heartbeats. They do so when they next retransmit
- * them, and a request may have become obsolete just now.
+ * Requires replicas to drop their obsolete requests within a few heartbeats. They do so when they next
+ * retransmit them, and a request may have become obsolete just now.
  */
 export async function requireObsoleteDropped(
 	simulation: Simulation,

@@ -14,7 +14,9 @@ import {msPerUnit, tickMs} from '../time-units.ts';
 /** The timeouts of production, in ticks of the simulator. */
 const timeouts = {heartbeatTicks: 2, suspicionTimeoutTicks: 20, staggerTicks: 6, holeTimeoutTicks: 60};
 
-/** Three simulated replicas with a user who keeps writing, as seen by a monitor, a client and the replicas. */
+/**
+ * Three simulated replicas with a user who keeps writing, as seen by a monitor, a client and the replicas.
+ */
 class ObservedCluster {
 	readonly simulation: Simulation;
 	readonly monitor: MonitorStore;
@@ -62,7 +64,9 @@ class ObservedCluster {
 		return healthOf(diagnoseCluster(this.simulation.ids.map(id => this.monitor.replica(id)!)));
 	}
 
-	/** The status of a client that is connected to this replica, has tried the others, and has waited a while. */
+	/**
+	 * The status of a client that is connected to this replica, has tried the others, and has waited a while.
+	 */
 	client(connectedTo: ReplicaId, hasWaited = true) {
 		const {cluster, ids} = this.simulation;
 		const stateOf = (id: ReplicaId) => this.replica(id)?.serviceState();

@@ -24,7 +24,10 @@ const words = ['red', '狐🦊', 'naïve', '"quoted"', '[x]'];
 
 type Activity = (community: Community, seat: Seat, random: Random) => unknown;
 
-/** The actions that a person may take next and the events that may befall them, each with its relative frequency. */
+/**
+ * The actions that a person may take next and the events that may befall them, each with its relative
+ * frequency.
+ */
 export const activities: Readonly<Record<string, readonly [weight: number, activity: Activity]>> = {
 	post: [10, post],
 	whisper: [14, whisper],
@@ -148,7 +151,10 @@ function replyByName({people, transcript}: Community, seat: Seat, random: Random
 	return seat.terminal.say(seat, {kind: 'reply', original, to}, randomText(random));
 }
 
-/** Lets people write to groups while a change is under way, so that some replicas have applied it and others not. */
+/**
+ * Lets people write to groups while a change is under way, so that some replicas have applied it and others
+ * not.
+ */
 function amidGroupTalk(change: Activity): Activity {
 	return async (community, seat, random) => {
 		community.start(change(community, seat, random));
@@ -256,7 +262,9 @@ async function redact(community: Community, _seat: Seat, random: Random): Promis
 	if (entry) await community.redact(entry);
 }
 
-/** Stops a terminal from reading, narrows its link, or silently cuts it off from some replicas, for a while. */
+/**
+ * Stops a terminal from reading, narrows its link, or silently cuts it off from some replicas, for a while.
+ */
 function disturb({simulation}: Community, {terminal: {host}}: Seat, random: Random): void {
 	if (random.chance(0.6)) host.stopReading();
 	else if (random.chance(0.3)) random.pick([host.uplink, host.downlink]).kilobitsPerSecond = 16;

@@ -34,7 +34,8 @@ test('a message that a busy replica still holds is not reported as failed when a
 	community.start(result);
 	await simulation.until(() => simulation.coverage.has('a person exhausted their write budget'));
 
-	// The busy replica does not notice that the client has left, and the lagging one does not know the recipient.
+	// The busy replica does not notice that the client has left, and the lagging one does not know the
+	// recipient.
 	terminal.host.cut([busy]);
 	terminal.host.restrictTo([busy, lagging]);
 	terminal.client.moveTo(lagging);

@@ -7,8 +7,8 @@ import type {Seat} from './terminal.ts';
 import {demand} from './transcript.ts';
 
 /**
- * Activities that run into a fixed limit at its real value. Each takes the seat of the operator, who has no write
- * budget and never loses access.
+ * Activities that run into a fixed limit at its real value. Each takes the seat of the operator, who has no
+ * write budget and never loses access.
  */
 export const excesses = [editTooOften, renameTooOften, linkTooManyDevices, bringTooManyPeople];
 
@@ -52,7 +52,9 @@ async function linkTooManyDevices(community: Community, {terminal}: Seat): Promi
 	community.simulation.cover('a person reached the limit on devices');
 }
 
-/** Redeems a link, which a replica may not know yet. Resolves with false if its person has too many devices. */
+/**
+ * Redeems a link, which a replica may not know yet. Resolves with false if its person has too many devices.
+ */
 async function redeem(community: Community, word: string): Promise<boolean> {
 	const {client} = connectStranger(community.simulation, word);
 	for (;;) {

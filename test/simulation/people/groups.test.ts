@@ -105,7 +105,8 @@ describe.each([
 });
 
 test('random runs often reach the main situations of a group', async () => {
-	// Any change to the code shifts the counts, which are about three times as high. See simulation.test.ts for the rest.
+	// Any change to the code shifts the counts, which are about three times as high. See simulation.test.ts for
+	// the rest.
 	const minimums: ReadonlyArray<readonly [situation: CoveragePoint, count: number]> = [
 		['a group logged a message', 25],
 		['a group logged a reference: reply', 8],

@@ -126,7 +126,10 @@ export class PeopleSimulation extends Simulation {
 		await this.#requireSettled();
 	}
 
-	/** Closes the chat by restarting one replica after another. Everybody keeps writing, during that and afterwards. */
+	/**
+	 * Closes the chat by restarting one replica after another. Everybody keeps writing, during that and
+	 * afterwards.
+	 */
 	async closeChat(): Promise<void> {
 		const {community, ids, random} = this;
 		const talk = () =>

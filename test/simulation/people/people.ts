@@ -62,6 +62,8 @@ export type Device = {
 
 const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;
 
-/** Whether a device still gets its person's private messages. In an open chat, a revoked one keeps its access. */
+/**
+ * Whether a device still gets its person's private messages. In an open chat, a revoked one keeps its access.
+ */
 export const isAttachedAt = (device: Device, slot: Slot): boolean =>
 	hasAccessAt(device, slot) && slot <= (device.person.revokedAt ?? slot);

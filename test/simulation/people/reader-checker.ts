@@ -46,7 +46,9 @@ export class ReaderChecker {
 		this.#position ??= position;
 	}
 
-	/** Checks the JSON of an event, from a replica that had applied `welcomeSlot` when it accepted the client. */
+	/**
+	 * Checks the JSON of an event, from a replica that had applied `welcomeSlot` when it accepted the client.
+	 */
 	onWire(json: string, welcomeSlot: Slot): void {
 		for (const {entry, number} of this.#transcript.quotedIn(json))
 			demand(
@@ -100,7 +102,10 @@ export class ReaderChecker {
 		this.#demand(!missed, `missed #${missed?.position} ${where}`);
 	}
 
-	/** Checks that the store is bounded, accounts for every position, and reflects the amendments that it has passed. */
+	/**
+	 * Checks that the store is bounded, accounts for every position, and reflects the amendments that it has
+	 * passed.
+	 */
 	checkStore({entries, originals}: ClientSnapshot): void {
 		this.#demand(entries.length <= this.#maxEntries, `stores ${entries.length} entries`);
 		const received = entries.at(-1)?.position ?? 0;

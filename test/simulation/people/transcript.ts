@@ -135,7 +135,9 @@ export class Transcript {
 	/** The slot that first held each change, by nonce, whether it was granted or denied. */
 	readonly #changes = new Map<string, Slot>();
 	readonly #submissions: Submission[] = [];
-	/** The devices that every replica knows may not write, each with the length of `sentNonces` at that time. */
+	/**
+	 * The devices that every replica knows may not write, each with the length of `sentNonces` at that time.
+	 */
 	readonly #forbidden = new Map<string, number>();
 	readonly #isOpen: boolean;
 

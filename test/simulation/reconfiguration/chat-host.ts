@@ -190,8 +190,8 @@ export class ChatHost extends ReplicaHost {
 	}
 
 	/**
-	 * Returns the machine's client, which prefers the local replica. After recovery it may use no other, because
-	 * then every replica must serve.
+	 * Returns the machine's client, which prefers the local replica. After recovery it may use no other,
+	 * because then every replica must serve.
 	 */
 	#connect(): Client {
 		const {id, simulation} = this;

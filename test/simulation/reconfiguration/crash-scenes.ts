@@ -38,7 +38,9 @@ export class CrashScenes {
 		await this.#moveUntil(() => this.#isMoved);
 	}
 
-	/** The victim misses the move, and crashes while it fetches the state, as do the machines that stay down. */
+	/**
+	 * The victim misses the move, and crashes while it fetches the state, as do the machines that stay down.
+	 */
 	async fetch(): Promise<void> {
 		await this.#start();
 		this.#victim.crash();
@@ -47,7 +49,10 @@ export class CrashScenes {
 		await this.#fetchState();
 	}
 
-	/** Like `fetch`, but only the source, n0, has learned the end of the epoch, and has taken a checkpoint since. */
+	/**
+	 * Like `fetch`, but only the source, n0, has learned the end of the epoch, and has taken a checkpoint
+	 * since.
+	 */
 	async hidden(requestCheckpoint: () => void): Promise<void> {
 		const simulation = this.#simulation;
 		const leader = this.#leader;
@@ -147,7 +152,10 @@ export class CrashScenes {
 	}
 }
 
-/** Returns the first simulation whose seed draws frequent checkpoints that keep no log, so that a laggard must fetch. */
+/**
+ * Returns the first simulation whose seed draws frequent checkpoints that keep no log, so that a laggard must
+ * fetch.
+ */
 function createSimulation(application: CrashPoint['application']): ReconfigurationSimulation {
 	const options = {application, settings: defaultSettings, replicas: 3, moves: [1]};
 	for (let seed = 1; ; seed++) {

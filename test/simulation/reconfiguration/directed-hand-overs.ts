@@ -8,8 +8,8 @@ const failureOf = (run: Promise<void>): Promise<string | undefined> =>
 	);
 
 /**
- * Runs `ReconfigurationSimulation.runInterruptedHandOver` on a chat with this many replicas. Resolves with the
- * failure, or with undefined if the cluster recovers.
+ * Runs `ReconfigurationSimulation.runInterruptedHandOver` on a chat with this many replicas. Resolves with
+ * the failure, or with undefined if the cluster recovers.
  */
 export function runInterruptedHandOver(replicas: number, seed: number): Promise<string | undefined> {
 	const options = {application: 'chat', settings: defaultSettings, replicas, moves: [replicas]} as const;
@@ -26,8 +26,8 @@ export function runMissedHandOver(replicas: number, seed: number): Promise<strin
 }
 
 /**
- * Runs `ReconfigurationSimulation.runLateRequestOfLeaver` on this many nodes. Resolves with the failure, or with
- * undefined if the request is applied once.
+ * Runs `ReconfigurationSimulation.runLateRequestOfLeaver` on this many nodes. Resolves with the failure, or
+ * with undefined if the request is applied once.
  */
 export function runLateRequestOfLeaver(replicas: number, seed: number): Promise<string | undefined> {
 	const options = {application: 'node', settings: defaultSettings, replicas, moves: [1]} as const;

@@ -26,8 +26,8 @@ export class OpenEpochs {
 	}
 
 	/**
-	 * Returns true if the running replicas form a majority in every epoch that may still decide a slot, and can raise
-	 * its number of voters to `minVoters`.
+	 * Returns true if the running replicas form a majority in every epoch that may still decide a slot, and can
+	 * raise its number of voters to `minVoters`.
 	 */
 	canDecide(running: readonly ReplicaId[], minVoters: number): boolean {
 		const first = this.#leadingEpoch;
@@ -40,7 +40,10 @@ export class OpenEpochs {
 		});
 	}
 
-	/** The first voters are never proposed, and a sole voter can choose the next ones without sending its proposal. */
+	/**
+	 * The first voters are never proposed, and a sole voter can choose the next ones without sending its
+	 * proposal.
+	 */
 	#askForVoters(host: ReplicaHost, epoch: number): void {
 		const key = `${host.id} ${epoch}`;
 		if (this.#asked.has(key) || !host.status) return;

@@ -32,8 +32,8 @@ const faults: FaultProfile = {
  */
 const healingUnits = 12_000;
 /**
- * The same bound while links are narrowed to `backlogBandwidth` (three minutes). Each new view forwards all pending
- * commands again, and one copy of a node's backlog occupies such a link for 2,400 units.
+ * The same bound while links are narrowed to `backlogBandwidth` (three minutes). Each new view forwards all
+ * pending commands again, and one copy of a node's backlog occupies such a link for 2,400 units.
  */
 const narrowHealingUnits = 36_000;
 /** The number of large commands that one replica misses before the cluster is healed. */
@@ -72,9 +72,9 @@ const isInProgress = ({host, process, isAborted}: Call) => host.process === proc
 
 /**
  * A deterministic simulation of a cluster whose replicas are replaced under faults. Like TigerBeetle's
- * simulator, it then checks liveness: it heals the network, may require answers from a bare majority, and starts
- * every machine that was not released. Within a time limit, every request must be answered, every move must
- * complete, and all states must converge.
+ * simulator, it then checks liveness: it heals the network, may require answers from a bare majority, and
+ * starts every machine that was not released. Within a time limit, every request must be answered, every move
+ * must complete, and all states must converge.
  */
 export class ReconfigurationSimulation extends World {
 	readonly history = new History();
@@ -202,8 +202,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Directed run that replaces all replicas while one of them is cut off. Afterwards nobody dials that replica,
-	 * and all the peers in its log are gone, but it must still learn that it has been released.
+	 * Directed run that replaces all replicas while one of them is cut off. Afterwards nobody dials that
+	 * replica, and all the peers in its log are gone, but it must still learn that it has been released.
 	 */
 	async runMissedHandOver(): Promise<void> {
 		const {founders, hosts, links} = this;
@@ -224,8 +224,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Directed run in which a node's first request is delayed, so that its retransmission is applied. The original
-	 * reaches the leader between the node's removal and its release.
+	 * Directed run in which a node's first request is delayed, so that its retransmission is applied. The
+	 * original reaches the leader between the node's removal and its release.
 	 */
 	async runLateRequestOfLeaver(): Promise<void> {
 		const {founders, links} = this;
@@ -255,8 +255,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Directed run in which a node submits a large command while it is far behind, and then catches up over narrow
-	 * links. Resolves with the number of copies of that command that it sends to the leader.
+	 * Directed run in which a node submits a large command while it is far behind, and then catches up over
+	 * narrow links. Resolves with the number of copies of that command that it sends to the leader.
 	 */
 	async runLaggingWriter(): Promise<number> {
 		const {history, hosts, ids, links} = this;
@@ -380,7 +380,9 @@ export class ReconfigurationSimulation extends World {
 		this.eventQueue.schedule(1 + random.below(150), () => this.#callForever());
 	}
 
-	/** Returns a signal for some calls. It aborts before the call has left its machine, or at any later stage. */
+	/**
+	 * Returns a signal for some calls. It aborts before the call has left its machine, or at any later stage.
+	 */
 	#abortSometimes({process}: ReplicaHost): AbortSignal | undefined {
 		const {eventQueue, random} = this;
 		if (!random.chance(abortChance)) return undefined;
@@ -398,8 +400,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Retries a command whose call was aborted, or whose process has crashed. Returns false if there is none, or
-	 * if the host cannot retry.
+	 * Retries a command whose call was aborted, or whose process has crashed. Returns false if there is none,
+	 * or if the host cannot retry.
 	 */
 	#retry(host: ReplicaHost): boolean {
 		const [command, call] = [...this.#calls].find(([, each]) => !isInProgress(each)) ?? [];
@@ -462,8 +464,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Reads on a random machine now, and again as soon as `submitted` has returned. The second read must see the
-	 * command, even if the first one is still waiting for answers that predate it.
+	 * Reads on a random machine now, and again as soon as `submitted` has returned. The second read must see
+	 * the command, even if the first one is still waiting for answers that predate it.
 	 */
 	#readAround(submitted: Promise<void>): void {
 		this.#onAnyHost(host => {
@@ -513,8 +515,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Lets a replica miss some commands, and the replacement of a peer by the machine `spareId` if that exists. Returns
-	 * while the replica catches up.
+	 * Lets a replica miss some commands, and the replacement of a peer by the machine `spareId` if that exists.
+	 * Returns while the replica catches up.
 	 */
 	async #fallBehindAndFetch(spareId: number): Promise<void> {
 		const {hosts, random} = this;

@@ -24,7 +24,8 @@ export type Move = {
 };
 
 /**
- * A machine in a `ReconfigurationSimulation`. Each subclass runs one application through its real startup code.
+ * A machine in a `ReconfigurationSimulation`. Each subclass runs one application through its real startup
+ * code.
  */
 export abstract class ReplicaHost extends SimulatedMachine {
 	/** The role that the operator has assigned to this machine. A machine that is `off` is never started. */

@@ -1,7 +1,7 @@
 /**
  * The sizes at which storage, transfer and backup start a new block, page or segment, each with a test that
- * crosses it with multi-byte text. ASCII would hide a confusion of bytes with characters, or a character that is
- * cut in two. Tests may shrink the settings marked with *.
+ * crosses it with multi-byte text. ASCII would hide a confusion of bytes with characters, or a character that
+ * is cut in two. Tests may shrink the settings marked with *.
  *
  *   size       constant                                        test
  *   8-10 Mi *  segmentBytes (journal)                          replication/journal/journal

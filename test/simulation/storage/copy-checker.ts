@@ -25,7 +25,9 @@ function configurationAfter(slots: readonly string[], count: number): Configurat
 	return JSON.parse(lines.findLast(line => line.includes('"voters":')) ?? '{"voters": []}');
 }
 
-/** Copies the chat from the disks of a simulation, and compares the copies with the slots that were applied. */
+/**
+ * Copies the chat from the disks of a simulation, and compares the copies with the slots that were applied.
+ */
 export class CopyChecker {
 	readonly violations: string[] = [];
 	readonly #simulation: Simulation;

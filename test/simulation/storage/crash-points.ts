@@ -4,7 +4,9 @@ import {type CrashPoint, CrashScenes} from '../reconfiguration/crash-scenes.ts';
 
 type Scene = 'fetch' | 'hidden' | 'move';
 
-/** The majorities that remain after each scene. During the move, each is a majority of both sets of voters. */
+/**
+ * The majorities that remain after each scene. During the move, each is a majority of both sets of voters.
+ */
 const majorities: Record<Scene, ReadonlyArray<readonly number[]>> = {
 	fetch: [
 		[1, 0],

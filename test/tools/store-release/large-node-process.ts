@@ -1,4 +1,7 @@
-/** Writes the backup of a large node to the working directory, using the build in the checkout that the argument names. */
+/**
+ * Writes the backup of a large node to the working directory, using the build in the checkout that the
+ * argument names.
+ */
 import {readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';

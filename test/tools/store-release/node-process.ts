@@ -1,6 +1,6 @@
 /**
- * Writes a node's directory and backup to the working directory, using the build in the checkout that the first argument
- * names. The process then kills itself.
+ * Writes a node's directory and backup to the working directory, using the build in the checkout that the
+ * first argument names. The process then kills itself.
  */
 import {existsSync, readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
@@ -14,7 +14,8 @@ const {startNode}: typeof import('../../../source/node/index.ts') = await import
 const [port] = await freePorts(1);
 const options = {directory: 'node-directory', address: `127.0.0.1:${port}`};
 
-// Frequent snapshots put the first commands and their ids into a snapshot. The later ones stay in the journal.
+// Frequent snapshots put the first commands and their ids into a snapshot. The later ones stay in the
+// journal.
 const first = await startNode({...options, ...createApplication(), found: true, snapshotBytes: 1});
 await first.submit(['a', new Date(1)], {id: 'a'});
 await first.submit(['b', new Date(2)], {id: 'b'});

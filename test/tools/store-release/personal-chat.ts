@@ -1,4 +1,6 @@
-/** Writes a set's second chat: a personal one, which has been restored, and in which people talk in groups. */
+/**
+ * Writes a set's second chat: a personal one, which has been restored, and in which people talk in groups.
+ */
 import {writeFileSync} from 'node:fs';
 import {waitUntil} from '../../cli/test-process.ts';
 import {enter, Workspace} from './workspace.ts';

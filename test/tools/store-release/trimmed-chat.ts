@@ -1,4 +1,7 @@
-/** Writes a set's third chat: one whose old messages were dropped, with a long log, a second person and `notify`. */
+/**
+ * Writes a set's third chat: one whose old messages were dropped, with a long log, a second person and
+ * `notify`.
+ */
 import {rmSync, writeFileSync} from 'node:fs';
 import {enter, Workspace} from './workspace.ts';
 

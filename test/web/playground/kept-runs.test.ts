@@ -36,7 +36,8 @@ describe.each([
 			await button(page, 'Hint').dblclick();
 			expect(await page.locator('.aside').textContent()).toContain('Hint.');
 			await button(page, 'Solution')[press]();
-			// A further tap here could count as a double tap, which does not press a button that has replaced another.
+			// A further tap here could count as a double tap, which does not press a button that has replaced
+			// another.
 			await button(page, 'Next move').click();
 			expect(page.url()).toBe(address);
 			await button(page, 'Your run').dblclick();

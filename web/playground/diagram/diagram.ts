@@ -112,7 +112,10 @@ export class Diagram {
 		return true;
 	}
 
-	/** Renders a replica's buttons. They outlast updates, so each looks up its current action when it is clicked. */
+	/**
+	 * Renders a replica's buttons. They outlast updates, so each looks up its current action when it is
+	 * clicked.
+	 */
 	#renderLaneActions(id: number): HTMLElement {
 		const current = () => this.#content.lanes[id]!.actions;
 		return createElement(
@@ -217,7 +220,10 @@ function isDownBefore(rows: readonly TraceRow[], index: number, id: number): boo
 
 type Point = {readonly x: number; readonly y: number};
 
-/** Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so that its label can sit on top. */
+/**
+ * Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so that its label can sit on
+ * top.
+ */
 function arrowShapes(
 	start: Point,
 	end: Point,

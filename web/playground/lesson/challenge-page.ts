@@ -36,8 +36,8 @@ const disclosure = (summary: string, content: HTMLElement): HTMLDetailsElement =
 	createElement('details', {}, createElement('summary', {}, summary), content);
 
 /**
- * The reader's attempt at one challenge, with undo and redo. The URL always holds the reader's own run, and a run
- * that is replaced stays on a list.
+ * The reader's attempt at one challenge, with undo and redo. The URL always holds the reader's own run, and a
+ * run that is replaced stays on a list.
  */
 export class ChallengePage {
 	readonly #index: number;
@@ -50,8 +50,8 @@ export class ChallengePage {
 	#isReplaying = false;
 
 	/**
-	 * `number` counts from 1, and an unknown one opens the first challenge. `run` comes from `encodeRun`; without
-	 * one, the reader's last run continues.
+	 * `number` counts from 1, and an unknown one opens the first challenge. `run` comes from `encodeRun`;
+	 * without one, the reader's last run continues.
 	 */
 	constructor(number: number, run: string) {
 		this.#index = challenges[number - 1] ? number - 1 : 0;

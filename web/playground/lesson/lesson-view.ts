@@ -40,7 +40,9 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
-/** Renders the contents, text and buttons, keeping the keyboard focus on the same button, or else on the text. */
+/**
+ * Renders the contents, text and buttons, keeping the keyboard focus on the same button, or else on the text.
+ */
 export function showText({contents, current, kicker, title, body, controls}: LessonText): void {
 	const focused = document.activeElement;
 	const links = contents.map((entry, index) =>
@@ -84,7 +86,10 @@ type SandboxDisplay = {
 	readonly highlightAfter: number;
 	/** The terms that the replicas' cards must not use, because the story has yet to explain them. */
 	readonly unexplained?: readonly Term[];
-	/** The moves that become buttons, if they can be played. Kinds of messages for which none is offered are not drawn. */
+	/**
+	 * The moves that become buttons, if they can be played. Kinds of messages for which none is offered are not
+	 * drawn.
+	 */
 	readonly game?: {readonly offered: readonly Move[]; readonly play: ((move: Move) => void) | undefined};
 };
 

@@ -3,7 +3,9 @@ import type {ReplicaId, Slot, View} from '../../../source/consensus/index.ts';
 /** The four messages of Paxos: phases 1a, 1b, 2a and 2b. */
 export type MessageKind = 'prepare' | 'promise' | 'accept' | 'accepted';
 
-/** Selects the oldest such message in flight. It ignores values, so a move can be replayed under other rules. */
+/**
+ * Selects the oldest such message in flight. It ignores values, so a move can be replayed under other rules.
+ */
 export type MessageSelector = {
 	readonly kind: MessageKind;
 	readonly from: ReplicaId;

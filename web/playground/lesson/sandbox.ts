@@ -154,7 +154,9 @@ export class Sandbox {
 		return (findConflict(this.choices.all) ?? this.disagreement) !== undefined;
 	}
 
-	/** Returns the view that a replica's next election would start. Views are assigned to replicas round-robin. */
+	/**
+	 * Returns the view that a replica's next election would start. Views are assigned to replicas round-robin.
+	 */
 	nextViewOf(id: ReplicaId): View {
 		const {view, voters} = this.core(id);
 		return view + 1 + voters.rankOf(view);

@@ -28,7 +28,9 @@ export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, n
 
 /** Duration of a sync on the disk of a running replica. */
 const syncMs = 2;
-/** Far smaller than in production: a restart scans whole segments, which is slow with the browser's `Buffer`. */
+/**
+ * Far smaller than in production: a restart scans whole segments, which is slow with the browser's `Buffer`.
+ */
 const segmentBytes = 32_768;
 
 /** The machine of one replica. `process` is set while it runs, and `replica` once it has recovered. */

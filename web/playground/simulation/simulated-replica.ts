@@ -87,8 +87,8 @@ export class SimulatedReplica {
 
 	/** Submits a request. Returns the results that are already known; the rest arrive through `onApplied`. */
 	submit(request: ClientRequest, person: string): ReadonlyArray<RequestResult | Rejection> {
-		const visitor = {device: person, isTrusted: true, invitation: null};
-		const completed = completeRequest(request, visitor, this.chat.state, true, newNonce);
+		const principal = {device: person, isTrusted: true, invitation: null};
+		const completed = completeRequest(request, principal, this.chat.state, true, newNonce);
 		if (typeof completed === 'string') return [createRejection(request, 'refused', completed)];
 		if ('denial' in completed) return [createRejection(request, 'refused', completed.denial)];
 		const {results} = this.chat.submit([completed]);

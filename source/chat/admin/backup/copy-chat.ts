@@ -63,17 +63,22 @@ export type CopiedChat = StateCache & {
 	/** Reasons why the copy is incomplete, one sentence each; empty if it is complete. */
 	readonly gaps: readonly string[];
 	/**
-	 * Whether the source has damage that could not be repaired from its other files. An unreadable directory counts if
-	 * the others are no majority, although it adds nothing to `gaps`: a running cluster may yet confirm the copy.
+	 * Whether the source has damage that could not be repaired from its other files. An unreadable directory
+	 * counts if the others are no majority, although it adds nothing to `gaps`: a running cluster may yet
+	 * confirm the copy.
 	 */
 	readonly isDamaged: boolean;
 	/** Whether the source is a backup that may have been out of date when it was made. */
 	readonly isUnconfirmedBackup: boolean;
 	/** Whether the source has the journals of a majority of the voters, for every slot after `decidedSlot`. */
 	readonly hasMajority: boolean;
-	/** The voters missing from the source, which may have newer messages. Empty if the source holds a majority. */
+	/**
+	 * The voters missing from the source, which may have newer messages. Empty if the source holds a majority.
+	 */
 	readonly absentReplicas: readonly ReplicaId[];
-	/** The last slot that is known to be decided. Without a majority, later ones may differ from the cluster's. */
+	/**
+	 * The last slot that is known to be decided. Without a majority, later ones may differ from the cluster's.
+	 */
 	readonly decidedSlot: Slot;
 	/** Returns the log hash after one of the last slots, as a replica with the same slots would report it. */
 	readonly hashAt: (slot: Slot) => string | undefined;
@@ -183,8 +188,9 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 }
 
 /**
- * Rejects with a UserError if a replica's directory or journal in the source is a symbolic link. `copyChat` follows
- * those, because a journal may lie on another disk, but in a foreign backup they may lead to any of the user's chats.
+ * Rejects with a UserError if a replica's directory or journal in the source is a symbolic link. `copyChat`
+ * follows those, because a journal may lie on another disk, but in a foreign backup they may lead to any of
+ * the user's chats.
  */
 export async function refuseLinkedStorage(source: string): Promise<void> {
 	const directories = (await findChatLogs(source)).paths.map(chatLog => dirname(chatLog));
@@ -197,8 +203,8 @@ export async function refuseLinkedStorage(source: string): Promise<void> {
 }
 
 /**
- * Returns the path of each replica's chat.jsonl in the source. The file itself may be missing. A replica whose
- * directory cannot be examined counts as down: it is left out, and `log` is told so.
+ * Returns the path of each replica's chat.jsonl in the source. The file itself may be missing. A replica
+ * whose directory cannot be examined counts as down: it is left out, and `log` is told so.
  */
 async function findChatLogs(
 	source: string,
@@ -241,7 +247,10 @@ async function findChatLogs(
 	return {paths, hasUnreadable: failures.size > 0};
 }
 
-/** Rejects with a StorageError if the chat predates `oldestLogVersion`, since replaying it would change its meaning. */
+/**
+ * Rejects with a StorageError if the chat predates `oldestLogVersion`, since replaying it would change its
+ * meaning.
+ */
 async function refuseEarlierVersion(source: string, chatLogs: readonly string[]): Promise<void> {
 	const version = Math.max(...(await Promise.all(chatLogs.map(readFirstVersion))));
 	// After a crash, the logs may be empty.
@@ -262,8 +271,8 @@ async function readFirstVersion(chatLog: string): Promise<number> {
 }
 
 /**
- * Leaves out the replicas that have diverged, whose logs, snapshots and journals may all be wrong. If there are
- * no others, one of them is better than nothing, but the copy counts as damaged.
+ * Leaves out the replicas that have diverged, whose logs, snapshots and journals may all be wrong. If there
+ * are no others, one of them is better than nothing, but the copy counts as damaged.
  */
 function withoutDiverged(all: readonly string[], log: CopyOptions['log']) {
 	const sound = all.filter(each => !isPresent(verdictPath(dirname(each), 'diverged')));
@@ -314,8 +323,8 @@ async function readReplicas(
 }
 
 /**
- * Finds the voters whose storage is not in the source, those whose journals cannot be read, and whether the others are
- * a majority. An empty log names no voters, and so has no majority.
+ * Finds the voters whose storage is not in the source, those whose journals cannot be read, and whether the
+ * others are a majority. An empty log names no voters, and so has no majority.
  */
 function findVoters(replicas: readonly StoredReplica[], voters: Configuration['voters']) {
 	const absent: ReplicaId[] = [];
@@ -330,7 +339,9 @@ function findVoters(replicas: readonly StoredReplica[], voters: Configuration['v
 	return {absent, unreadable, isMajority: present >= majorityOf(voters.length)};
 }
 
-/** Starts from each replica's log in turn. Returns the first complete, undamaged copy, or else the longest. */
+/**
+ * Starts from each replica's log in turn. Returns the first complete, undamaged copy, or else the longest.
+ */
 async function copyBest(
 	replicas: readonly StoredReplica[],
 	values: JournalValues,
@@ -402,8 +413,8 @@ async function copyLogs(
 }
 
 /**
- * Describes the damage if a log has overruled the highest vote of a majority that still has all its votes for that slot,
- * because that vote is the chosen value (rule R4).
+ * Describes the damage if a log has overruled the highest vote of a majority that still has all its votes for
+ * that slot, because that vote is the chosen value (rule R4).
  */
 function findContradiction(
 	slot: Slot | undefined,
@@ -420,15 +431,18 @@ function findContradiction(
 type LogDamage = {
 	readonly problem: string;
 	readonly afterSlot: Slot;
-	/** Whether it lies past the start of the replica's journal, where a crash can cause it and no vote is lost. */
+	/**
+	 * Whether it lies past the start of the replica's journal, where a crash can cause it and no vote is lost.
+	 */
 	readonly isInJournal: boolean;
 	/** The log version that an unreadable slot names. */
 	readonly version?: number;
 };
 
 /**
- * Continues the copy with the slots of a log that are followed by another, and therefore whole. Resolves with its
- * last slot and its damage, if any. The journals' decisions take precedence, and a log that contradicts one ends there.
+ * Continues the copy with the slots of a log that are followed by another, and therefore whole. Resolves with
+ * its last slot and its damage, if any. The journals' decisions take precedence, and a log that contradicts
+ * one ends there.
  */
 async function copyWholeSlots(
 	{chatLog, start}: StoredReplica,

@@ -6,12 +6,15 @@ import type {Members} from '../../model/state/members.ts';
 import {replicaPaths} from '../../storage/directory/paths.ts';
 import {requireReadMarks} from '../../storage/directory/read-marks-file.ts';
 
-/** The copy of a chat, with the positions of its first and last message. If it has none, `first` exceeds `last`. */
+/**
+ * The copy of a chat, with the positions of its first and last message. If it has none, `first` exceeds
+ * `last`.
+ */
 type Copy = {readonly members: Members; readonly first: number; readonly last: number};
 
 /**
- * Merges the read marks in the replicas' directories, which also hold people's rooms, and fits them to a copy of the
- * chat. A file that cannot be used is left out, and `log` is told so.
+ * Merges the read marks in the replicas' directories, which also hold people's rooms, and fits them to a copy
+ * of the chat. A file that cannot be used is left out, and `log` is told so.
  */
 export async function copyReadMarks(
 	directories: readonly string[],
@@ -29,8 +32,9 @@ export async function copyReadMarks(
 }
 
 /**
- * Lowers the marks beyond the last message, which would hide the messages that get those positions. The mark of a
- * private conversation that precedes the first message is dropped, because it only reveals who has talked to whom.
+ * Lowers the marks beyond the last message, which would hide the messages that get those positions. The mark
+ * of a private conversation that precedes the first message is dropped, because it only reveals who has
+ * talked to whom.
  */
 const fitToCopy = (marks: ReadMarks, {first, last}: Copy): ReadMarks =>
 	marks

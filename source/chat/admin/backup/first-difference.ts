@@ -7,9 +7,9 @@ import {walkPath} from '../../storage/log/log-file.ts';
 type LogExtent = {readonly path: string; readonly bytes: number};
 
 /**
- * Compares two logs slot by slot, and resolves with the position of the first message in the first slot that differs.
- * Either log may end early, even within a slot, because a replica that starts rewrites the end of its log.
- * `from` is a point up to which the logs are known to agree.
+ * Compares two logs slot by slot, and resolves with the position of the first message in the first slot that
+ * differs. Either log may end early, even within a slot, because a replica that starts rewrites the end of
+ * its log. `from` is a point up to which the logs are known to agree.
  */
 export async function firstDifference(
 	first: LogExtent,

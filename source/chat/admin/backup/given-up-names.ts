@@ -7,8 +7,8 @@ import {foldName} from '../../model/state/rooms.ts';
 import {linesOf, readSlots} from '../../storage/log/log-file.ts';
 
 /**
- * Replays a chat.jsonl to find `NameTableState.givenUp`, which the state lines of 5e70627a lack. Resolves with undefined
- * if there are too many names.
+ * Replays a chat.jsonl to find `NameTableState.givenUp`, which the state lines of 5e70627a lack. Resolves
+ * with undefined if there are too many names.
  */
 export async function findGivenUp(path: string, {end}: StateSnapshot, sessions: number) {
 	const chat = new ReplicatedState({sessions});

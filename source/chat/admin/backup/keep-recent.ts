@@ -8,12 +8,16 @@ import {ReplicatedState, type StateSnapshot} from '../../model/state/replicated-
 import {linesOf, readSlots} from '../../storage/log/log-file.ts';
 import {addMark} from '../../storage/log/log-marks.ts';
 
-/** Where the messages to keep begin: at the first one that is after a position, and not before a time in milliseconds. */
+/**
+ * Where the messages to keep begin: at the first one that is after a position, and not before a time in
+ * milliseconds.
+ */
 type Cutoff = {readonly after: number; readonly since: number};
 
 /**
  * Rewrites a chat.jsonl to hold only its recent messages, preceded by a line with the state before them.
- * Resolves with the log's new end and marks, and the contacts in all messages dropped so far. The file is not fsynced.
+ * Resolves with the log's new end and marks, and the contacts in all messages dropped so far. The file is not
+ * fsynced.
  */
 export async function keepRecent(
 	{after, since}: Cutoff,

@@ -4,15 +4,18 @@ import type {ChatValue} from '../../model/state/types.ts';
 import type {JournalValues} from './journal-values.ts';
 import type {DecodedSlot, LogCopy} from './log-copy.ts';
 
-/** The last slot of a log, with that log's redactions. Its lines were decided, but further ones may be missing. */
+/**
+ * The last slot of a log, with that log's redactions. Its lines were decided, but further ones may be
+ * missing.
+ */
 export type LogTail = DecodedSlot & {readonly redacted: RedactedSlots};
 
 /**
  * Appends the slots that no log is known to hold in full. For each, it takes the first of these that exists:
  *
  * 1. A journal's decision.
- * 2. The longest tail, completed by the highest vote if the two agree. A vote never replaces a tail, because the votes
- *    that beat it may be on other machines, or may have been discarded by a checkpoint (rule R8).
+ * 2. The longest tail, completed by the highest vote if the two agree. A vote never replaces a tail, because
+ *    the votes that beat it may be on other machines, or may have been discarded by a checkpoint (rule R8).
  * 3. The highest vote of the slot's epoch (rules R4 and R12).
  *
  * Even a tail and a vote that agree remain unconfirmed, since a losing batch can begin like the chosen one.
@@ -40,8 +43,8 @@ export function appendLastSlots(
 }
 
 /**
- * Among the tails that begin at the end of the copy, returns one that is known to be whole, or else all of the greatest
- * length. Those differ only if one is damaged.
+ * Among the tails that begin at the end of the copy, returns one that is known to be whole, or else all of
+ * the greatest length. Those differ only if one is damaged.
  */
 function findNextTails(copy: LogCopy, tails: readonly LogTail[]): readonly LogTail[] {
 	const next = tails.filter(({end, lines}) => end.bytes - lines.length === copy.end.bytes);
@@ -50,7 +53,10 @@ function findNextTails(copy: LogCopy, tails: readonly LogTail[]): readonly LogTa
 	return whole ? [whole] : next.filter(({lines}) => lines.length === length);
 }
 
-/** Whether a vote yields the lines of a tail, and possibly more. A checkpoint at their slot settles the question. */
+/**
+ * Whether a vote yields the lines of a tail, and possibly more. A checkpoint at their slot settles the
+ * question.
+ */
 function completes(vote: ChatValue, tail: LogTail, copy: LogCopy): boolean {
 	if (copy.isCheckpoint(tail.end)) return false;
 	const {lines, end} = copy.preview(vote);

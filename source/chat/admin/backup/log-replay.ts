@@ -47,7 +47,10 @@ export class LogReplay {
 		this.#sessions = sessions;
 	}
 
-	/** Replays up to the checkpoint, skipping `known` if the log starts with it. Rejects with a UserError on damage. */
+	/**
+	 * Replays up to the checkpoint, skipping `known` if the log starts with it. Rejects with a UserError on
+	 * damage.
+	 */
 	async replayTo(checkpoint: LogPoint, known: ReplayedPrefix | undefined): Promise<ReplayedPrefix> {
 		if (known && known.state.end.bytes <= checkpoint.bytes)
 			try {
@@ -107,8 +110,8 @@ export class LogReplay {
 	}
 
 	/**
-	 * Replays the slots from `start` to `toByte`. Stops at the first that is malformed or contradicts a decision in the
-	 * journal, and resolves with its offset, if there is one.
+	 * Replays the slots from `start` to `toByte`. Stops at the first that is malformed or contradicts a
+	 * decision in the journal, and resolves with its offset, if there is one.
 	 */
 	async replayUntilDamage(
 		start: LogPoint,
@@ -137,7 +140,10 @@ export class LogReplay {
 		this.#advancePast(slot);
 	}
 
-	/** Applies a slot's decided value, and returns whether the slot has the resulting lines, or a prefix of them. */
+	/**
+	 * Applies a slot's decided value, and returns whether the slot has the resulting lines, or a prefix of
+	 * them.
+	 */
 	#replayDecided(slot: LogSlot, value: ChatValue): boolean {
 		const {logText} = this.#chat.apply(slot.end.slot, value);
 		const redaction = this.#log.redacted.get(slot.end.slot) ?? {texts: []};

@@ -19,8 +19,8 @@ import {
  * read-only parent. The secret is moved in last, so after a crash no replica can start there and the call can
  * be repeated.
  *
- * Rejects with the result of `inUse` if the directory has other contents, and with a UserError if it is another
- * user's.
+ * Rejects with the result of `inUse` if the directory has other contents, and with a UserError if it is
+ * another user's.
  */
 export async function fillNewDirectory<Result>(
 	data: string,
@@ -33,7 +33,8 @@ export async function fillNewDirectory<Result>(
 	}
 
 	const didExist = !(await createDataDirectory(data));
-	// Somebody may have made it in the meantime. A new one is not checked, because NFS may give it another owner.
+	// Somebody may have made it in the meantime. A new one is not checked, because NFS may give it another
+	// owner.
 	if (didExist) await refuseOtherOwner(data);
 	const unlock = await waitForLock(data);
 	if (!unlock) throw new UserError(`${data} is being restored by another process`);
@@ -68,7 +69,10 @@ async function findLeftovers(data: string): Promise<readonly string[] | undefine
 	return names?.every(isLeftover) ? names.sort().reverse() : undefined;
 }
 
-/** Rejects with a UserError if another user, who could read or swap the files, owns the directory or the link to it. */
+/**
+ * Rejects with a UserError if another user, who could read or swap the files, owns the directory or the link
+ * to it.
+ */
 export async function refuseOtherOwner(data: string): Promise<void> {
 	for (const {uid} of [await lstat(resolve(data)), await stat(data)])
 		if (uid !== 0 && uid !== process.getuid?.())

@@ -1,4 +1,7 @@
-/** Records what a restored chat was made from, on the machine of the restore and, through tickets, on the others. */
+/**
+ * Records what a restored chat was made from, on the machine of the restore and, through tickets, on the
+ * others.
+ */
 
 import {join} from 'node:path';
 import {readMountedFile} from '../../../replication/index.ts';
@@ -30,6 +33,8 @@ export function decodeOrigin(content = ''): Origin {
 	};
 }
 
-/** Resolves with the origin of the chat in a data directory. Its hash is empty if that chat was not restored. */
+/**
+ * Resolves with the origin of the chat in a data directory. Its hash is empty if that chat was not restored.
+ */
 export const readOrigin = async (data: string): Promise<Origin> =>
 	decodeOrigin(await readMountedFile(originPath(data)).catch(() => undefined));

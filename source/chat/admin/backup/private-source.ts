@@ -4,7 +4,10 @@ import {attempt} from '../../../common/system-errors.ts';
 
 const isOpen = (path: string): boolean => (statSync(path).mode & 0o077) !== 0;
 
-/** Closes the user's own backup to other accounts, if a copy or an archive has lost its modes, and tells `log`. */
+/**
+ * Closes the user's own backup to other accounts, if a copy or an archive has lost its modes, and tells
+ * `log`.
+ */
 export function makePrivate(source: string, log: (line: string) => void): void {
 	if (!isOpen(source)) return;
 	const names = attempt(() => readdirSync(source));

@@ -1,7 +1,8 @@
 /**
- * Puts a new cluster in the place of the one in a data directory. The new one passes through three names in the staging
- * directory. It is built as `building`, which changes nothing else. From `complete` on, no replica starts, and an
- * interrupted replacement is finished instead of repeated. It becomes `moving` once the old cluster is set aside.
+ * Puts a new cluster in the place of the one in a data directory. The new one passes through three names in
+ * the staging directory. It is built as `building`, which changes nothing else. From `complete` on, no
+ * replica starts, and an interrupted replacement is finished instead of repeated. It becomes `moving` once
+ * the old cluster is set aside.
  */
 
 import {mkdir, realpath, rename, rm} from 'node:fs/promises';
@@ -34,8 +35,9 @@ import {clusterIn, isSettingAside, setAside} from './set-aside.ts';
 type Target = SecretLocation & {readonly config: string};
 
 /**
- * Replaces the stopped cluster in the data directory, if any, with the one that `create` writes into an empty directory.
- * If `create` rejects, the old cluster stays as it is. Rejects with a UserError if one of its replicas is running.
+ * Replaces the stopped cluster in the data directory, if any, with the one that `create` writes into an empty
+ * directory. If `create` rejects, the old cluster stays as it is. Rejects with a UserError if one of its
+ * replicas is running.
  */
 export const replaceCluster = <Result>(
 	target: Target,
@@ -57,7 +59,10 @@ export const replaceCluster = <Result>(
 		return result;
 	});
 
-/** Finishes a replacement that was interrupted after its new cluster was complete. Resolves with whether there was one. */
+/**
+ * Finishes a replacement that was interrupted after its new cluster was complete. Resolves with whether there
+ * was one.
+ */
 export async function finishReplacement(target: Target): Promise<boolean> {
 	if (!isHalfReplaced(target.data)) return false;
 	await whileStopped(target.data, () => takeOver(target));
@@ -107,7 +112,10 @@ async function advance(from: string, to: string, data: string): Promise<void> {
 	await systemDisk.syncDirectory(join(data, restoringName));
 }
 
-/** Writes the new secret to a separate secret file. If that is read-only, as a mounted one is, it stays as it is. */
+/**
+ * Writes the new secret to a separate secret file. If that is read-only, as a mounted one is, it stays as it
+ * is.
+ */
 async function installSecret(staged: string, {data, secretFile}: SecretLocation): Promise<void> {
 	if (secretFile === undefined) return;
 	const secret = (await readSecretFile({data: staged}))!;

@@ -33,10 +33,10 @@ export type RestoreConfig = {
 };
 
 /**
- * Combines the configuration at `path` with that of a backup, without writing anything. An existing file only gains
- * a missing certificate. `secretFile` serves a source without a secret, and the target's key replaces a damaged one if
- * it fits the certificate. Rejects with a UserError if the two have different keys, since only the operator knows which
- * of them is the good one.
+ * Combines the configuration at `path` with that of a backup, without writing anything. An existing file only
+ * gains a missing certificate. `secretFile` serves a source without a secret, and the target's key replaces a
+ * damaged one if it fits the certificate. Rejects with a UserError if the two have different keys, since only
+ * the operator knows which of them is the good one.
  */
 export async function planConfig(
 	source: string,
@@ -96,7 +96,10 @@ function lacksCertificate(text: string): boolean {
 	}
 }
 
-/** Resolves with the saved certificate in base64, or with a new one, which serves as well: only the key is pinned. */
+/**
+ * Resolves with the saved certificate in base64, or with a new one, which serves as well: only the key is
+ * pinned.
+ */
 async function certificateFor(key: KeyObject, keyPath: string, saved: string): Promise<string> {
 	const certificate = attempt(() => new X509Certificate(certificateOf(saved)!));
 	return certificate?.checkPrivateKey(key) ? certificate.raw.toString('base64') : certify(key, keyPath);

@@ -59,15 +59,18 @@ export type RestoreOptions = {
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
 	/** The TLS key that the new cluster inherits, in PEM format, so that members connect as before. */
 	readonly privateKey?: string | undefined;
-	/** Whether this is a backup, which stores the log once, and keeps the log's replica list regardless of `cluster`. */
+	/**
+	 * Whether this is a backup, which stores the log once, and keeps the log's replica list regardless of
+	 * `cluster`.
+	 */
 	readonly isBackup?: boolean;
 	/** Whether to use the replicas in `cluster` even if the log names different ones. */
 	readonly asConfigured?: boolean;
 	/** Whether to leave out the unused invitations and links, including all read-only invitations. */
 	readonly dropInvitations?: boolean;
 	/**
-	 * The replica that gets the log if the cluster spans several machines. Default: the one that is `replaced`, the one
-	 * that has run in `source`, or else the first one.
+	 * The replica that gets the log if the cluster spans several machines. Default: the one that is `replaced`,
+	 * the one that has run in `source`, or else the first one.
 	 */
 	readonly id?: ReplicaId | undefined;
 	/** Number of most recent messages to keep. Default: all. */
@@ -76,12 +79,18 @@ export type RestoreOptions = {
 	readonly since?: number | undefined;
 	/** Whether `since` may be later than every message. */
 	readonly mayDropAll?: boolean;
-	/** The data directory that the new cluster will take over, and whether it may get another replica than it has. */
+	/**
+	 * The data directory that the new cluster will take over, and whether it may get another replica than it
+	 * has.
+	 */
 	readonly replaced?: {readonly data: string; readonly mayChangeId: boolean};
 	readonly log: (line: string) => void;
 	/** Called before the cluster is created in the directory `staging`. Throw to abort the restore. */
 	readonly onCopied?: (found: FoundChat, staging: string) => void | Promise<void>;
-	/** Returns whether a backup with this content may not be the current chat, which its restore will then report. */
+	/**
+	 * Returns whether a backup with this content may not be the current chat, which its restore will then
+	 * report.
+	 */
 	readonly isUnconfirmed?: (found: FoundChat) => boolean;
 };
 
@@ -123,7 +132,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCh
 	}
 }
 
-/** Converts an error to a UserError that names its file. If the source is unreadable, it says how to do without that. */
+/**
+ * Converts an error to a UserError that names its file. If the source is unreadable, it says how to do
+ * without that.
+ */
 async function explainFailure(error: unknown, {source, dataDirectory}: RestoreOptions): Promise<UserError> {
 	// A call on an open file may report no path. The source is only read.
 	const {syscall = 'read', path = syscall === 'read' ? source : dataDirectory} = detailsOf(error);
@@ -228,8 +240,8 @@ function chooseReplicaList(
 	const isShared = places.some(place => configured.includes(formatAddress(place)));
 	const isMoving = !isShared && [...places, ...cluster.replicas].some(({host}) => isLoopback(host));
 	if (places.length === 0 || asConfigured || (isMoving && !isBackup)) return {...noChange, restoredAt};
-	// Members follow this list after a restore, and only cluster.json knows of changed addresses. But if it lists a
-	// replica's host under another id, it may have renumbered the others too.
+	// Members follow this list after a restore, and only cluster.json knows of changed addresses. But if it
+	// lists a replica's host under another id, it may have renumbered the others too.
 	const isRenumbered = places.some(
 		({id, host}) => !addressOf(cluster, id) && cluster.replicas.some(other => other.host === host),
 	);
@@ -238,7 +250,9 @@ function chooseReplicaList(
 	return {slot: restoredAt, places: current, nextId: logged.nextId, restoredAt};
 }
 
-/** Returns the list that `--replicas N` stored in the source, if its first address is that of cluster.json. */
+/**
+ * Returns the list that `--replicas N` stored in the source, if its first address is that of cluster.json.
+ */
 function findSizedList({source, cluster, asConfigured}: RestoreOptions): ReplicaListState | undefined {
 	const list = asConfigured ? undefined : requireKnownReplicas(knownReplicasPath(source));
 	const [first] = list?.slot === 0 ? list.places : [];
@@ -254,7 +268,8 @@ function chooseFounders(
 	if (replicas.every(({host}) => isLoopback(host))) return ids;
 	const local = replaced && !asConfigured ? ids.filter(each => hasStorage(replaced.data, each)) : [];
 	if (id === undefined) {
-		// A data directory is restored on its own machine. A backup has no marker, since no replica has run in it.
+		// A data directory is restored on its own machine. A backup has no marker, since no replica has run in
+		// it.
 		const own = asConfigured ? undefined : ids.find(each => hasMarker(source, each));
 		return [local[0] ?? own ?? ids[0]!];
 	}

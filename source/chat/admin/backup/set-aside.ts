@@ -29,12 +29,13 @@ const successorPath = (former: string): string => join(former, 'replaced-by');
 export const isSettingAside = (data: string): boolean => isPresent(collectorPath(data));
 
 /**
- * Moves a stopped cluster's files into a new directory `former-DATE` inside the data directory, which may be a mount
- * point, and resolves with its path. That directory also gets copies of the secret and of the file `config`, so it can
- * be restored like a backup. The caller holds the data directory's lock, and replaces the two originals afterwards.
+ * Moves a stopped cluster's files into a new directory `former-DATE` inside the data directory, which may be
+ * a mount point, and resolves with its path. That directory also gets copies of the secret and of the file
+ * `config`, so it can be restored like a backup. The caller holds the data directory's lock, and replaces the
+ * two originals afterwards.
  *
- * `successor` is the id of the cluster that takes its place. With `ids`, only the storage of these replicas is moved.
- * After a crash, another call continues in the same directory.
+ * `successor` is the id of the cluster that takes its place. With `ids`, only the storage of these replicas
+ * is moved. After a crash, another call continues in the same directory.
  */
 export async function setAside(
 	location: SecretLocation,
@@ -45,7 +46,8 @@ export async function setAside(
 	const {data} = location;
 	const collector = collectorPath(data);
 	const names = await listFiles(data, ids);
-	// A replica that was started after an interruption has made new files, which must not replace the collected ones.
+	// A replica that was started after an interruption has made new files, which must not replace the collected
+	// ones.
 	if (names.some(name => isPresent(join(collector, name)))) await complete(data);
 	if (!(await systemDisk.isPrivateDirectory(collector))) await createPrivateDirectory(collector);
 	await systemDisk.syncDirectory(data);
@@ -77,13 +79,18 @@ export async function listReplacedBy(data: string, successor: string): Promise<r
 	return paths.filter((_, index) => ids[index] === successor);
 }
 
-/** Resolves with the id of the cluster that has storage in a data directory. Rejects if there is no readable storage. */
+/**
+ * Resolves with the id of the cluster that has storage in a data directory. Rejects if there is no readable
+ * storage.
+ */
 export async function clusterIn(data: string): Promise<string> {
 	const [id = 0] = await replicaIds(systemDisk, data);
 	return (await readReplicaIdentity(replicaPath(data, id), systemDisk)).cluster;
 }
 
-/** Resolves with the directory that has the storage which the chat in `data` has replaced, if there is one. */
+/**
+ * Resolves with the directory that has the storage which the chat in `data` has replaced, if there is one.
+ */
 export async function findReplaced(data: string): Promise<string | undefined> {
 	const replaced = await clusterIn(data).then(
 		cluster => listReplacedBy(data, cluster),
@@ -92,7 +99,10 @@ export async function findReplaced(data: string): Promise<string | undefined> {
 	return (await listFormer(data)).findLast(path => replaced.includes(path));
 }
 
-/** Resolves with the last messages in the longest log of these replicas, and with the number of all its messages. */
+/**
+ * Resolves with the last messages in the longest log of these replicas, and with the number of all its
+ * messages.
+ */
 async function tailOf(data: string, ids?: readonly ReplicaId[]) {
 	let longest = {tail: [] as readonly MessageStamp[], end: 0, count: 0};
 	for (const id of ids ?? (await replicaIds(systemDisk, data)))
@@ -113,8 +123,8 @@ export const lastPositionIn = async (data: string, ids: readonly ReplicaId[]): P
 	(await tailOf(data, ids)).end;
 
 /**
- * Tells the user where `setAside` has put the files. It never says that they can be deleted: a machine that has missed
- * a restore may have the only copy of a message, at a position that the new chat has used again.
+ * Tells the user where `setAside` has put the files. It never says that they can be deleted: a machine that
+ * has missed a restore may have the only copy of a message, at a position that the new chat has used again.
  */
 export async function describeFormer(former: string): Promise<string> {
 	const data = dirname(former);
@@ -140,7 +150,10 @@ async function countLater(former: string, data: string): Promise<number> {
 	return Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
 }
 
-/** Lists the files to move. A replica's directory precedes its marker, which keeps it from starting in between. */
+/**
+ * Lists the files to move. A replica's directory precedes its marker, which keeps it from starting in
+ * between.
+ */
 async function listFiles(data: string, ids: readonly ReplicaId[] | undefined): Promise<readonly string[]> {
 	const shared = ids ? [] : [knownReplicasPath(data), originPath(data)].map(path => basename(path));
 	const belongs = (name: string) => {

@@ -153,14 +153,19 @@ async function readClusterFiles(location: SecretLocation, ids: readonly ReplicaI
 
 type ReplicaInspection = {
 	readonly verification: ReplicaVerification;
-	/** The storage's identity and length, to compare with the peers' records. Undefined if unreadable or in use. */
+	/**
+	 * The storage's identity and length, to compare with the peers' records. Undefined if unreadable or in use.
+	 */
 	readonly storage: {readonly storageId: string; readonly durableRecords: number} | undefined;
 	readonly journalLengths: JournalLengths | undefined;
 	/** Points that the chat log is known to pass through, oldest first. */
 	readonly checkpoints: readonly LogPoint[];
 };
 
-/** Inspects a replica's files, and again if it has started or stopped meanwhile, since a long log takes minutes. */
+/**
+ * Inspects a replica's files, and again if it has started or stopped meanwhile, since a long log takes
+ * minutes.
+ */
 async function inspectReplica(
 	data: string,
 	id: ReplicaId,
@@ -216,7 +221,9 @@ async function inspectReplica(
 	return {verification, storage, journalLengths, checkpoints: chatLog?.checkpoints ?? []};
 }
 
-/** Finds storage that was rolled back to an older copy. It looks intact, so only the peers' records reveal it. */
+/**
+ * Finds storage that was rolled back to an older copy. It looks intact, so only the peers' records reveal it.
+ */
 const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]): string[] =>
 	inspections.flatMap(({verification: {id}, storage}) =>
 		inspections.flatMap(({verification: {id: peer}, journalLengths}) =>

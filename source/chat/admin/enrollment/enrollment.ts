@@ -1,6 +1,6 @@
 /**
- * Writes a ticket's cluster into a machine's files. Whether that is allowed is the caller's decision. Nothing is
- * deleted, and after a crash the same call completes the work.
+ * Writes a ticket's cluster into a machine's files. Whether that is allowed is the caller's decision. Nothing
+ * is deleted, and after a crash the same call completes the work.
  */
 
 import {access, constants, rm} from 'node:fs/promises';
@@ -59,7 +59,10 @@ export type Holdings = {
 /** The file that exists during an enrollment. It keeps the replica's id while no storage does. */
 const intentPath = (data: string): string => join(data, 'enrolling');
 
-/** Examines a machine. Storage belongs to the cluster in its `meta`, or, if that is lost, to the secret beside it. */
+/**
+ * Examines a machine. Storage belongs to the cluster in its `meta`, or, if that is lost, to the secret beside
+ * it.
+ */
 export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): Promise<Holdings> {
 	const {data} = paths;
 	const secretText = await readMountedFile(secretPath(paths));
@@ -83,12 +86,16 @@ export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): 
 
 /** Whether cluster.json is the ticket's, apart from the edits that a machine may make to its own copy. */
 export function keepsConfig({own, foreign, secret, config, interrupted}: Holdings, ticket: Ticket): boolean {
-	// A restore keeps the certificate, so only the secret or the storage tells the new file from the former one.
+	// A restore keeps the certificate, so only the secret or the storage tells the new file from the former
+	// one.
 	const isMember = own.length > 0 || (secret === 'same' && foreign.length === 0 && !interrupted);
 	return isMember && config !== undefined && certificateIn(config) === certificateIn(ticket.config);
 }
 
-/** Whether the secret file can stay: it is private, and has the ticket's secret and the key of its certificate. */
+/**
+ * Whether the secret file can stay: it is private, and has the ticket's secret and the key of its
+ * certificate.
+ */
 export async function keepsSecret(paths: MachinePaths, {secret, config}: Ticket): Promise<boolean> {
 	if (!(await readSecret(paths).catch(() => undefined))?.equals(secret)) return false;
 	const {certificate} = parseConfig(config, 'the ticket').replicas[0]!;
@@ -96,15 +103,19 @@ export async function keepsSecret(paths: MachinePaths, {secret, config}: Ticket)
 }
 
 export type Enrollment = {
-	/** The directories with the files that the ticket's cluster has replaced, if this enrollment may have made one. */
+	/**
+	 * The directories with the files that the ticket's cluster has replaced, if this enrollment may have made
+	 * one.
+	 */
 	readonly formerDirectories: readonly string[];
 	/** The keys of cluster.json whose values were replaced, except the certificate. */
 	readonly replacedKeys: readonly string[];
 };
 
 /**
- * Gives the machine the ticket's files, and storage without a vote for replica `id`, unless it has storage of that
- * cluster. Sets everything aside that it replaces. Rejects with a UserError if `holdings` no longer holds.
+ * Gives the machine the ticket's files, and storage without a vote for replica `id`, unless it has storage of
+ * that cluster. Sets everything aside that it replaces. Rejects with a UserError if `holdings` no longer
+ * holds.
  */
 export async function enrollMachine(
 	paths: MachinePaths,
@@ -155,7 +166,10 @@ async function refuseReadOnlySecret({data, secretFile}: MachinePaths): Promise<v
 	});
 }
 
-/** Whether an interrupted enrollment's former directory already has the secret, and cluster.json if that is about to lose keys. */
+/**
+ * Whether an interrupted enrollment's former directory already has the secret, and cluster.json if that is
+ * about to lose keys.
+ */
 async function hasCopies(
 	paths: MachinePaths,
 	cluster: string,

@@ -1,4 +1,7 @@
-/** A ticket holds, in one line, all that another machine needs to become part of a cluster, including its secret. */
+/**
+ * A ticket holds, in one line, all that another machine needs to become part of a cluster, including its
+ * secret.
+ */
 
 import {deflateSync, inflateSync} from 'node:zlib';
 import * as v from 'valibot';

@@ -12,7 +12,9 @@ import {
 	type OperatorCommand,
 } from '../../model/protocol/events.ts';
 
-/** The result of an admin command. `isReached` is true if client and replica have authenticated each other. */
+/**
+ * The result of an admin command. `isReached` is true if client and replica have authenticated each other.
+ */
 export type AdminCommandResult = CodedResult & {readonly isReached: boolean};
 
 type CodedResult =

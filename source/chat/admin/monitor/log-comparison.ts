@@ -13,9 +13,10 @@ type Sample = {readonly slot: Slot; readonly hashes: Agreement['hashes']};
 const emptyLogHash = '0'.repeat(64);
 
 /**
- * Compares the logs of live replicas, each pair at the end of the shorter one. Any difference is a divergence.
- * Otherwise the result names one slot, and the replicas that have returned a hash for it. A replica that has not
- * reached `expectedSlot` is left out instead of lowering that slot, unless no two others can be compared.
+ * Compares the logs of live replicas, each pair at the end of the shorter one. Any difference is a
+ * divergence. Otherwise the result names one slot, and the replicas that have returned a hash for it. A
+ * replica that has not reached `expectedSlot` is left out instead of lowering that slot, unless no two others
+ * can be compared.
  */
 export async function compareLogs(
 	replicas: readonly ComparableReplica[],
@@ -42,7 +43,10 @@ export async function compareLogs(
 	};
 }
 
-/** Collects the hashes of a slot. A replica has none if it is silent, has restarted, or no longer keeps that one. */
+/**
+ * Collects the hashes of a slot. A replica has none if it is silent, has restarted, or no longer keeps that
+ * one.
+ */
 async function sampleAt(
 	slot: Slot,
 	replicas: readonly ComparableReplica[],
@@ -81,8 +85,9 @@ type ComparedReplica = Pick<MonitoredReplica, 'state'> & {
 };
 
 /**
- * Returns why a comparison says less about a replica than about the others: it is `behind`, or it is `unchecked`,
- * because it has returned no hash or has only just connected. Undefined if neither holds, or if the replica is down.
+ * Returns why a comparison says less about a replica than about the others: it is `behind`, or it is
+ * `unchecked`, because it has returned no hash or has only just connected. Undefined if neither holds, or if
+ * the replica is down.
  */
 export function caveatOf(
 	{state, appliedSlot, isCompared}: ComparedReplica,

@@ -133,8 +133,8 @@ export function logVerdictOf(report: Comparison): LogVerdict {
 }
 
 /**
- * One line that says whether the logs agree, and which replicas were compared. If one of those replicas is not
- * up, it may have lowered the slot, so the line also says how far the longest log goes.
+ * One line that says whether the logs agree, and which replicas were compared. If one of those replicas is
+ * not up, it may have lowered the slot, so the line also says how far the longest log goes.
  */
 export function formatAgreement(report: Comparison): string {
 	const {agreement, comparedAt, highestSlot} = logVerdictOf(report);

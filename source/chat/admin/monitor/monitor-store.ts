@@ -10,7 +10,9 @@ import {minBytesPerMs} from '../../model/protocol/slow-links.ts';
 import type {ReplicaPlace} from '../../model/state/types.ts';
 
 export type MonitoredEvent = ReplicaEvent & {
-	/** The event's `steadyTime`, if that is not `at`, because a clock was set back or the replica's is ahead. */
+	/**
+	 * The event's `steadyTime`, if that is not `at`, because a clock was set back or the replica's is ahead.
+	 */
 	readonly steadyAt?: number;
 };
 
@@ -160,7 +162,10 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		return this.#appliedMarks.at(-1)?.appliedSlot ?? 0;
 	}
 
-	/** Returns the slot that a replica has applied if it keeps up. It covers what was last found to be identical. */
+	/**
+	 * Returns the slot that a replica has applied if it keeps up. It covers what was last found to be
+	 * identical.
+	 */
 	expectedSlot(now: number): Slot {
 		const compared = this.#agreement.comparedAt ?? 0;
 		return Math.max(compared, this.appliedSlot - behindSlots, this.#overdueSlot(now));
@@ -322,7 +327,9 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		};
 	}
 
-	/** Keeps a replica `unknown` for a while longer, because the first attempt to connect is still under way. */
+	/**
+	 * Keeps a replica `unknown` for a while longer, because the first attempt to connect is still under way.
+	 */
 	onFirstAttempt(id: ReplicaId, now: number): void {
 		this.#firstAttemptAt.set(id, now);
 	}

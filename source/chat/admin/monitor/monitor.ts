@@ -92,8 +92,8 @@ export class Monitor {
 
 	/**
 	 * Reports the current state of the cluster. Waits until no replica is `unknown`, which takes up to three
-	 * seconds unless the network is slow, and up to two more if a replica is behind, there is no leader, or a slot
-	 * is a hole. Rejects with a ClientError if the monitor is closed.
+	 * seconds unless the network is slow, and up to two more if a replica is behind, there is no leader, or a
+	 * slot is a hole. Rejects with a ClientError if the monitor is closed.
 	 */
 	async once(): Promise<MonitorReport> {
 		await this.#waitUntil(Number.POSITIVE_INFINITY, () =>
@@ -161,7 +161,9 @@ export class Monitor {
 		return [...this.#replicaMonitors.values()].find(({refusal}) => refusal)?.refusal;
 	}
 
-	/** Whether the server at a replica's address has shown another certificate, or another id than `clusterId`. */
+	/**
+	 * Whether the server at a replica's address has shown another certificate, or another id than `clusterId`.
+	 */
 	isOfOtherCluster(id: ReplicaId, clusterId: string): boolean {
 		const reported = this.#clusterIds.get(id) ?? clusterId;
 		return reported !== clusterId || this.#replicaMonitors.get(id)?.hasOtherCertificate === true;
@@ -207,8 +209,8 @@ export class Monitor {
 	}
 
 	/**
-	 * Applies the newest replica list of the cluster that has a quorum. If none has, all replicas get their chance to
-	 * answer first, because the list of a stale or stray replica may omit the others.
+	 * Applies the newest replica list of the cluster that has a quorum. If none has, all replicas get their
+	 * chance to answer first, because the list of a stale or stray replica may omit the others.
 	 */
 	#followNewestList(): void {
 		const withQuorum = this.#replicas.filter(({state, status}) => state !== 'down' && status?.hasQuorum);

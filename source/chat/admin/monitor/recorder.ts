@@ -81,8 +81,8 @@ export class ClusterRecorder extends Recorder {
 }
 
 /**
- * Hides a store's messages until the earlier ones that a recording starts with are loaded. The subscription alone may
- * have none of them, because it counts positions, which a load test fills.
+ * Hides a store's messages until the earlier ones that a recording starts with are loaded. The subscription
+ * alone may have none of them, because it counts positions, which a load test fills.
  */
 function withEarlierMessages(store: ClientStore): ClientSource {
 	let isLoaded = false;

@@ -35,7 +35,10 @@ class Announcement<Item> {
 		this.sendIfDue(connection, now);
 	}
 
-	/** Sends the list if it has changed. Call periodically with the time in milliseconds, or with Infinity to flush. */
+	/**
+	 * Sends the list if it has changed. Call periodically with the time in milliseconds, or with Infinity to
+	 * flush.
+	 */
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
 		// Drop invalid items, because a single one would make the replica reject the whole list.
@@ -51,7 +54,9 @@ const largestFirst = (people: readonly Presence[]) =>
 		.map((entry, index) => ({entry, index, bytes: bytesOf(entry)}))
 		.sort((one, other) => other.bytes - one.bytes);
 
-/** Cuts a presence list to one packet: first the rooms of the largest entries, and then the largest entries. */
+/**
+ * Cuts a presence list to one packet: first the rooms of the largest entries, and then the largest entries.
+ */
 function fitPresence(all: readonly Presence[]): readonly Presence[] {
 	const people = all.slice(0, maxPeoplePerClient);
 	let excess = bytesOf(people) - maxPresenceBytes;

@@ -44,7 +44,9 @@ export type ReplicaConnectionOptions = {
 	readonly address: ReplicaAddress;
 	/** The timeout for each step after the lookup: TCP, TLS, and each reply in the handshake. */
 	readonly connectTimeoutMs: number;
-	/** How long to wait for the lookup, which continues for later attempts. Default: as long as DNS may take. */
+	/**
+	 * How long to wait for the lookup, which continues for later attempts. Default: as long as DNS may take.
+	 */
 	readonly lookupTimeoutMs?: number;
 	/** The cluster secret. Without TLS, the replica must prove it before the hello is sent. */
 	readonly secret?: Buffer | undefined;
@@ -93,8 +95,8 @@ export class ReplicaConnection {
 	/** Whether the connection has ended with a refusal or a malformed event, rather than by an outage. */
 	hasReplicaFailed = false;
 	/**
-	 * The cluster's Unix time minus the client's monotonic time, known from the welcome on. It errs on the high side, by
-	 * the time that the hello took.
+	 * The cluster's Unix time minus the client's monotonic time, known from the welcome on. It errs on the high
+	 * side, by the time that the hello took.
 	 */
 	clockOffsetMs = 0;
 	readonly pageSize = new PageSize();
@@ -117,7 +119,10 @@ export class ReplicaConnection {
 	#step: ConnectStep = {name: 'tcp'};
 	/** Cancels the handshake timeout. */
 	#cancelTimer: Cancel | undefined;
-	/** When the hello was sent. Until then a welcome is ignored, because the replica may not be authenticated yet. */
+	/**
+	 * When the hello was sent. Until then a welcome is ignored, because the replica may not be authenticated
+	 * yet.
+	 */
 	#helloSentAt: number | null = null;
 	#state: 'dialing' | 'open' | 'closed' = 'dialing';
 
@@ -220,7 +225,9 @@ export class ReplicaConnection {
 		if (start < rows.length) this.emit('submit', start === 0 ? rows : rows.slice(start));
 	}
 
-	/** Sends an event, and returns whether it was sent. Nothing is buffered while the connection is not open. */
+	/**
+	 * Sends an event, and returns whether it was sent. Nothing is buffered while the connection is not open.
+	 */
 	emit<Name extends Exclude<keyof ClientToServer, 'hello'>>(
 		name: Name,
 		value: Parameters<ClientToServer[Name]>[0],
@@ -239,7 +246,9 @@ export class ReplicaConnection {
 		else this.#channel.send('presence', people);
 	}
 
-	/** Requests a linearizable read, which is answered with the event `confirmed` unless the connection ends. */
+	/**
+	 * Requests a linearizable read, which is answered with the event `confirmed` unless the connection ends.
+	 */
 	confirm(): void {
 		this.emit('confirm', {round: 0});
 	}

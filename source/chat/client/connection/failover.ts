@@ -95,8 +95,8 @@ export class Failover {
 	}
 
 	/**
-	 * How many milliseconds requests and their answers currently wait behind other data on the link. Timeouts are
-	 * extended by this, because neither a retry nor another replica would be faster.
+	 * How many milliseconds requests and their answers currently wait behind other data on the link. Timeouts
+	 * are extended by this, because neither a retry nor another replica would be faster.
 	 */
 	get backlogMs(): number {
 		return Math.max(this.#lastBacklogMs, this.#probeBacklogMs);
@@ -242,7 +242,8 @@ export class Failover {
 				serviceState: this.#serviceState,
 				isStallPersistent:
 					this.#stalledSince !== null && this.#ticker.now - this.#stalledSince >= minReportedMs,
-				// A slow disk stays reported until it is fast again, so that the state does not change with every sync.
+				// A slow disk stays reported until it is fast again, so that the state does not change with every
+				// sync.
 				isDelayed: last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#hasOverdueRequest),
 				dialing: selector.dialing?.id ?? null,
 				attempts: selector.attempts,

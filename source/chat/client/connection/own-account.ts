@@ -1,4 +1,7 @@
-/** Any account can listen on a loopback port, so a client does not talk to a replica that it knows only by its port. */
+/**
+ * Any account can listen on a loopback port, so a client does not talk to a replica that it knows only by its
+ * port.
+ */
 
 import {isLoopback} from '../../../common/sockets/local-address.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';

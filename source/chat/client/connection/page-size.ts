@@ -31,8 +31,8 @@ export class PageSize {
 	}
 
 	/**
-	 * Records a page that arrived `elapsedMs` after it was requested. That includes waits at both ends, so `transferMs`,
-	 * the time since the page's announcement, counts instead if it is known.
+	 * Records a page that arrived `elapsedMs` after it was requested. That includes waits at both ends, so
+	 * `transferMs`, the time since the page's announcement, counts instead if it is known.
 	 */
 	onPage(messages: readonly ChatMessage[], elapsedMs: number, transferMs?: number): void {
 		const bytes = estimatePageBytes(messages);

@@ -19,7 +19,9 @@ export type ReplicaCriteria = Pick<ClientOptions, 'via' | 'minSlot' | 'withGroup
 	readonly credentials: Credentials;
 	/** The id of the cluster that a stored position belongs to, if the client resumes from one. */
 	readonly resumedCluster: string | undefined;
-	/** Whether to ask the other replicas where the chat ends if the first one may lag; see `highestPosition`. */
+	/**
+	 * Whether to ask the other replicas where the chat ends if the first one may lag; see `highestPosition`.
+	 */
 	readonly needsEnd: boolean;
 };
 
@@ -45,7 +47,9 @@ const lookupRounds = 3;
 /** If a connection lasts less than this, the current round continues with the remaining replicas. */
 const shortLivedMs = 1000;
 
-/** Advises a user who has the secret of another cluster. Only replicas on this machine name their directory. */
+/**
+ * Advises a user who has the secret of another cluster. Only replicas on this machine name their directory.
+ */
 function describeForeignSecret(directory: string | undefined): string {
 	const problem = 'the replicas are running, but with another secret';
 	if (directory === undefined) return `${problem}: ${otherSecretAdvice}`;
@@ -77,9 +81,13 @@ export class ReplicaSelector {
 	readonly #options: ReplicaSelectorOptions;
 	/** The denial reason from each replica whose last response denied this user access. */
 	readonly #denials = new Map<ReplicaId, ClientError>();
-	/** The replicas that were passed over once before the first connection, because they may lag or be strays. */
+	/**
+	 * The replicas that were passed over once before the first connection, because they may lag or be strays.
+	 */
 	readonly #postponed = new Set<ReplicaId>();
-	/** The highest position with which a replica of each cluster has welcomed the client, by the cluster's id. */
+	/**
+	 * The highest position with which a replica of each cluster has welcomed the client, by the cluster's id.
+	 */
 	readonly #positions = new Map<string | undefined, number>();
 	#needsEnd: boolean;
 	#candidate: ReplicaConnection | null = null;
@@ -114,7 +122,10 @@ export class ReplicaSelector {
 		return (this.#candidate && this.#addressOf(this.#candidate.id)) ?? null;
 	}
 
-	/** Why the user is denied access. Null unless more than f replicas deny it, since f may be lying or outdated. */
+	/**
+	 * Why the user is denied access. Null unless more than f replicas deny it, since f may be lying or
+	 * outdated.
+	 */
 	get denial(): ClientError | null {
 		return this.#denials.size > this.#options.cluster().f ? [...this.#denials.values()].at(-1)! : null;
 	}
@@ -129,7 +140,9 @@ export class ReplicaSelector {
 		this.#beginRound(this.#nextId());
 	}
 
-	/** Switches to a replica, by default the next one. The current connection stays until the new one is open. */
+	/**
+	 * Switches to a replica, by default the next one. The current connection stays until the new one is open.
+	 */
 	switchTo(wanted?: ReplicaId): void {
 		if (this.#isClosed || (wanted !== undefined && this.connection?.id === wanted)) return;
 		const id = wanted ?? this.#nextId();
@@ -176,7 +189,9 @@ export class ReplicaSelector {
 		this.connection = null;
 	}
 
-	/** Starts a round over all replicas. The current one is last, since a fresh connection to it may still help. */
+	/**
+	 * Starts a round over all replicas. The current one is last, since a fresh connection to it may still help.
+	 */
 	#beginRound(first: ReplicaId): void {
 		this.nextRoundAt = null;
 		this.#round = this.#allFrom(first);
@@ -256,7 +271,9 @@ export class ReplicaSelector {
 		);
 	}
 
-	/** Returns why a replica must not be used, if so. An empty one is harmless, since it has nothing to send. */
+	/**
+	 * Returns why a replica must not be used, if so. An empty one is harmless, since it has nothing to send.
+	 */
 	#judge(
 		challenge: Challenge,
 		welcome: Welcome | null,
@@ -272,7 +289,10 @@ export class ReplicaSelector {
 		return isBehind ? 'has not caught up' : undefined;
 	}
 
-	/** This also meets a client that has started without a quorum, and settled on a replica from before a restore. */
+	/**
+	 * This also meets a client that has started without a quorum, and settled on a replica from before a
+	 * restore.
+	 */
 	#otherClusterError(): ClientError {
 		const problem = 'the chat was restored from a backup, or replaced by another one';
 		const firstStep = this.#options.resumedCluster === undefined ? '' : 'discard the stored position, and ';
@@ -370,7 +390,10 @@ export class ReplicaSelector {
 		return addressOf({replicas: this.#candidates}, id);
 	}
 
-	/** The replicas to try. Offline, they include those in cluster.json, which a restore may have put back in use. */
+	/**
+	 * The replicas to try. Offline, they include those in cluster.json, which a restore may have put back in
+	 * use.
+	 */
 	get #candidates(): readonly ReplicaAddress[] {
 		const cluster = this.#options.cluster();
 		const {replicas, listed = []} = cluster;

@@ -1,6 +1,6 @@
 /**
- * Checks and copies the arguments of the client library. The client behind it trusts its callers: there, a missing
- * room means #main, and an event that replicas cannot decode is sent again forever.
+ * Checks and copies the arguments of the client library. The client behind it trusts its callers: there, a
+ * missing room means #main, and an event that replicas cannot decode is sent again forever.
  *
  * The message of each schema completes the sentence "NAME must be …".
  */
@@ -36,12 +36,14 @@ import {type Destination, emojiNames} from '../../model/state/types.ts';
 import {ClientError} from '../client-error.ts';
 import {defaultFilters, separateDates} from '../reading/filtered-reads.ts';
 
-/** An argument too many may hold a room or credentials, so only the index that `Array.map` passes is ignored. */
+/**
+ * An argument too many may hold a room or credentials, so only the index that `Array.map` passes is ignored.
+ */
 const harmlessSurplus = v.optional(v.number());
 
 /**
- * Returns a copy of the argument of `call`, or throws a ClientError with the code `invalid`. `surplus` is whatever
- * follows the last argument that the call takes.
+ * Returns a copy of the argument of `call`, or throws a ClientError with the code `invalid`. `surplus` is
+ * whatever follows the last argument that the call takes.
  */
 export function checkArgument<Value>(
 	call: string,
@@ -134,7 +136,9 @@ export const replyArguments = v.object({position: count, text});
 export const deleteArguments = v.object({position: count});
 export const reactArguments = v.object({position: count, emoji});
 
-/** The nick of a new session. Anything but a string becomes an invalid nick, which the session's calls report. */
+/**
+ * The nick of a new session. Anything but a string becomes an invalid nick, which the session's calls report.
+ */
 export const nickArgument = v.fallback(text, '');
 /** The reason for closing. `close` may serve as a listener, so anything but a string is ignored. */
 export const reasonArgument = v.fallback(v.optional(text), undefined);
@@ -215,7 +219,9 @@ const cutText = (length: number) =>
 
 const presenceForm = "{nick: 'clock', rooms: ['#main']}";
 
-/** A presence list. Only a wrong shape is refused, because its texts and rooms may be the words of a member. */
+/**
+ * A presence list. Only a wrong shape is refused, because its texts and rooms may be the words of a member.
+ */
 export const presenceArgument = v.array(
 	v.pipe(
 		v.object(

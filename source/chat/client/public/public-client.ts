@@ -70,8 +70,8 @@ export type ConnectOptions = Pick<
 	);
 
 /**
- * A connection to a chat, which fails over between replicas until it is closed. All calls end when it is closed or
- * denied access; `read` and `untilProfile` then reject with a ClientError.
+ * A connection to a chat, which fails over between replicas until it is closed. All calls end when it is
+ * closed or denied access; `read` and `untilProfile` then reject with a ClientError.
  */
 export type PublicClient = Readonly<Pick<Client, 'clusterId' | 'untilProfile' | 'close'>> & {
 	readonly store: PublicStore;
@@ -92,8 +92,8 @@ export type PublicClient = Readonly<Pick<Client, 'clusterId' | 'untilProfile' | 
 	 */
 	setPresence(people: readonly OwnPresence[]): void;
 	/**
-	 * Creates a session that posts under `nick`. Its messages fail if the user already has another name. A client
-	 * can have up to 4,096 sessions that are not closed.
+	 * Creates a session that posts under `nick`. Its messages fail if the user already has another name. A
+	 * client can have up to 4,096 sessions that are not closed.
 	 */
 	session(nick: string): PublicSession;
 	/** Creates a session that posts under the user's current nick, or under `nick` if the user has none yet. */
@@ -102,7 +102,9 @@ export type PublicClient = Readonly<Pick<Client, 'clusterId' | 'untilProfile' | 
 
 /** Selects the messages to read. Only `room` must not be undefined. */
 type ReadFilters = {
-	/** A room such as `#ops` or, together with `recipient`, a person such as `@bob`. Default: all public rooms. */
+	/**
+	 * A room such as `#ops` or, together with `recipient`, a person such as `@bob`. Default: all public rooms.
+	 */
 	readonly room?: string;
 	/**
 	 * The id of the person whose private conversation with the user is read, whatever the nick in `room`. It
@@ -116,8 +118,8 @@ type ReadFilters = {
 	/** A nick, whose owner's messages are found under earlier nicks too. */
 	readonly from?: string | undefined;
 	/**
-	 * The positions between which to read, both excluded, or local dates such as `2026-03-31`, which stand for the start of
-	 * that day. Default: the whole chat.
+	 * The positions between which to read, both excluded, or local dates such as `2026-03-31`, which stand for
+	 * the start of that day. Default: the whole chat.
 	 */
 	readonly after?: number | string | undefined;
 	readonly before?: number | string | undefined;
@@ -130,8 +132,8 @@ type ReadFilters = {
 type OwnPresence = Omit<Presence, 'away'> & {readonly away?: string | null | undefined};
 
 /**
- * Posts messages under one nick, in the order of the calls, and each at most once. A call with a wrong argument
- * resolves at once, with the code `invalid`.
+ * Posts messages under one nick, in the order of the calls, and each at most once. A call with a wrong
+ * argument resolves at once, with the code `invalid`.
  */
 export type PublicSession = Readonly<
 	Pick<Session, 'nick' | 'open' | 'rename' | 'reply' | 'edit' | 'delete' | 'react'>
@@ -170,9 +172,9 @@ type PublicConnection = Pick<ConnectionStatus, 'state' | 'description' | 'cause'
 type PublicRenames = Pick<Renames, 'authorOf' | 'recipientOf'>;
 
 /**
- * Creates a client, which acts as the current user unless `credentials` are given. Resolves without waiting for
- * a replica. Rejects with a ClientError if an option is invalid, and with a UserError if the chat's configuration or
- * the user's identity cannot be read.
+ * Creates a client, which acts as the current user unless `credentials` are given. Resolves without waiting
+ * for a replica. Rejects with a ClientError if an option is invalid, and with a UserError if the chat's
+ * configuration or the user's identity cannot be read.
  */
 export function connect(options: ConnectOptions): Promise<PublicClient>;
 export async function connect(options: unknown, surplus?: unknown): Promise<PublicClient> {
@@ -204,8 +206,8 @@ export async function connect(options: unknown, surplus?: unknown): Promise<Publ
 }
 
 /**
- * Derives an identity from a secret word or, without an argument, from a new random one. Throws a TypeError for a word
- * of fewer than 32 characters, and for undefined, which is what an unset variable yields.
+ * Derives an identity from a secret word or, without an argument, from a new random one. Throws a TypeError
+ * for a word of fewer than 32 characters, and for undefined, which is what an unset variable yields.
  */
 export function createPublicIdentity(...args: [] | [word: string]): Identity {
 	if (args.length === 0) return createIdentity();

@@ -1,4 +1,6 @@
-/** The targets of the client library. Unlike those of the protocol, they always name their room, even #main. */
+/**
+ * The targets of the client library. Unlike those of the protocol, they always name their room, even #main.
+ */
 
 import * as v from 'valibot';
 import {isGroup, namesOf} from '../../model/state/group-names.ts';
@@ -13,8 +15,8 @@ type PublicKind = {
 	/** Whether the message is a notice, which bots must not answer. */
 	readonly isNotice?: boolean | undefined;
 	/**
-	 * The earlier message that this one replies to or amends, and in whose conversation it appears. Any `room` but
-	 * `#main` must be that conversation.
+	 * The earlier message that this one replies to or amends, and in whose conversation it appears. Any `room`
+	 * but `#main` must be that conversation.
 	 */
 	readonly reference?: Reference | undefined;
 };
@@ -34,18 +36,21 @@ export type PublicDestination = PublicKind &
 	};
 
 /**
- * Returns the target for a room such as `#main`, or a person such as `@bob`. It never throws, because `room` may be
- * the word of a member; `submit` reports an invalid one.
+ * Returns the target for a room such as `#main`, or a person such as `@bob`. It never throws, because `room`
+ * may be the word of a member; `submit` reports an invalid one.
  */
 export const publicTargetOf = (room: string, kind?: PublicKind): PublicDestination => ({...kind, room});
 
-/** Returns a message whose target names even #main, so that `replyTo` can tell if a stored copy has lost its target. */
+/**
+ * Returns a message whose target names even #main, so that `replyTo` can tell if a stored copy has lost its
+ * target.
+ */
 export const withRoom = (message: ChatMessage): ChatMessage =>
 	message.target?.room === undefined ? {...message, target: {...message.target, room: mainRoom}} : message;
 
 /**
- * Returns the target for an answer: the same room, the author of a private message, or a whole group. Throws a TypeError unless
- * `message` is a whole message of this library, which may have been stored as JSON.
+ * Returns the target for an answer: the same room, the author of a private message, or a whole group. Throws
+ * a TypeError unless `message` is a whole message of this library, which may have been stored as JSON.
  */
 export function replyTo(message: ChatMessage): PublicDestination {
 	if (!v.is(messageArgument, message))

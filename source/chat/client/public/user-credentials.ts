@@ -6,8 +6,8 @@ import type {Credentials} from '../../model/people/credentials.ts';
 
 /**
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
- * user keeps their names across runs. For `secret`, see `Credentials`. For `warn`, see `readIdentity`. Rejects
- * with a UserError if the key is damaged, or if the folder has lost it.
+ * user keeps their names across runs. For `secret`, see `Credentials`. For `warn`, see `readIdentity`.
+ * Rejects with a UserError if the key is damaged, or if the folder has lost it.
  */
 export async function readCredentials(
 	context: ChatContext,

@@ -1,4 +1,7 @@
-/** The reads that programs request, through the client library or `--json`; see "Reading history" in docs/json.md. */
+/**
+ * The reads that programs request, through the client library or `--json`; see "Reading history" in
+ * docs/json.md.
+ */
 
 import {localDate, parseValue} from '../../model/argument-types.ts';
 import {filterOfConversation} from '../../model/people/conversation-filter.ts';
@@ -14,7 +17,10 @@ export const defaultFilters = {after: 0, by: -1, limit: 50} as const;
 
 type Bounds<Bound> = {readonly after?: Bound; readonly before?: Bound};
 
-/** Separates the bounds that are dates from those that are positions. Throws a UserError that shows the form of a date. */
+/**
+ * Separates the bounds that are dates from those that are positions. Throws a UserError that shows the form
+ * of a date.
+ */
 export function separateDates<Position>({after, before}: Bounds<Position | string>): {
 	readonly positions: Bounds<Position>;
 	readonly period: Period;
@@ -36,8 +42,9 @@ const withEnd = (filters: ReadRequest): ReadRequest => ({before: Number.POSITIVE
 const isPublic = (message: ChatMessage): boolean => !isPrivate(message);
 
 /**
- * Reads the messages that pass the library's filters: public ones, or the conversation with exactly those in `recipient`. Only an id
- * selects private messages, because a name can change hands, and may be the word of a member.
+ * Reads the messages that pass the library's filters: public ones, or the conversation with exactly those in
+ * `recipient`. Only an id selects private messages, because a name can change hands, and may be the word of a
+ * member.
  */
 export function readByRecipient(
 	client: Client,
@@ -57,8 +64,9 @@ export function readByRecipient(
 }
 
 /**
- * Reads the messages that pass the filters of `--json`, whose `room` is a result of `toConversationName`. A replica
- * may send other private messages too, so `conversationOf` must tell which of them belong to a room such as `@bob`.
+ * Reads the messages that pass the filters of `--json`, whose `room` is a result of `toConversationName`. A
+ * replica may send other private messages too, so `conversationOf` must tell which of them belong to a room
+ * such as `@bob`.
  */
 export function readFiltered(
 	client: Client,

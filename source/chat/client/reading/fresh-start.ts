@@ -7,7 +7,9 @@ import {type ReadPart, readParts} from './log-reads.ts';
 
 /** A client that connects within this time counts as having started with its first connection. */
 const promptMs = 1000;
-/** How far the leader's clock may be ahead of the connected replica's before its messages count as misdated. */
+/**
+ * How far the leader's clock may be ahead of the connected replica's before its messages count as misdated.
+ */
 const maxAheadMs = 1000;
 const searchPageMessages = 100;
 
@@ -23,16 +25,19 @@ type FreshStartOptions = {
 /**
  * Tells the messages that were decided before a client's start from the new ones.
  *
- * The first connection gives a lower bound: the end of the chat at a replica that may lag. A linearizable read gives an
- * upper bound, as does the client's own first message. In an outage or a hole, that bound comes late, and may cover new
- * messages too, so a message between the bounds is new if it was stamped while the client waited. If no replica was
- * reached at first, the lower bound is late as well, and moves back over such messages.
+ * The first connection gives a lower bound: the end of the chat at a replica that may lag. A linearizable
+ * read gives an upper bound, as does the client's own first message. In an outage or a hole, that bound comes
+ * late, and may cover new messages too, so a message between the bounds is new if it was stamped while the
+ * client waited. If no replica was reached at first, the lower bound is late as well, and moves back over
+ * such messages.
  */
 export class FreshStart {
 	readonly #options: FreshStartOptions;
 	/** The start, on the client's monotonic clock. */
 	readonly #startedAt: number;
-	/** `searching` means that the lower bound is being moved back, and `open` that a new message has been seen. */
+	/**
+	 * `searching` means that the lower bound is being moved back, and `open` that a new message has been seen.
+	 */
 	#state: 'waiting' | 'searching' | 'ready' | 'open' = 'waiting';
 	/** The lower bound; null until the first connection. */
 	#first: {readonly end: number; readonly isLate: boolean} | null = null;
@@ -49,7 +54,9 @@ export class FreshStart {
 		this.#startedAt = options.clock.now();
 	}
 
-	/** Asks a new connection for the upper bound. `end` is the position of the last message, as far as is known. */
+	/**
+	 * Asks a new connection for the upper bound. `end` is the position of the last message, as far as is known.
+	 */
 	onConnected(connection: ReplicaConnection, end: number): void {
 		this.#first ??= {end, isLate: this.#options.clock.now() - this.#startedAt > promptMs};
 		if (this.#boundedAt !== null) return;
@@ -62,7 +69,10 @@ export class FreshStart {
 		this.#onBounded();
 	}
 
-	/** Records the position of one of the client's own messages, which follows everything decided before the start. */
+	/**
+	 * Records the position of one of the client's own messages, which follows everything decided before the
+	 * start.
+	 */
 	onAcknowledged(position: number): void {
 		this.#firstOwnPosition = Math.min(this.#firstOwnPosition, position);
 		this.#onBounded();
@@ -105,7 +115,9 @@ export class FreshStart {
 		this.#options.onReady(after);
 	}
 
-	/** Returns the position of the last old message up to `end` that the user can read, or 0 if there is none. */
+	/**
+	 * Returns the position of the last old message up to `end` that the user can read, or 0 if there is none.
+	 */
 	async #findLastOld(end: number): Promise<number> {
 		if (end === 0) return 0;
 		const wanted = {after: 0, before: end + 1, by: -1, limit: searchPageMessages} as const;

@@ -31,7 +31,10 @@ export type LogReadsOptions = {
 	readonly onReadFailed?: (error: Error) => void;
 };
 
-/** The oldest read fails after this many connections on which it has timed out, or that were lost while it was under way. */
+/**
+ * The oldest read fails after this many connections on which it has timed out, or that were lost while it was
+ * under way.
+ */
 const maxAttempts = 3;
 
 type PendingRead = {
@@ -40,7 +43,10 @@ type PendingRead = {
 	/** `behind`: the replica did not have the messages yet, so the next `check` asks again. */
 	state: 'unsent' | 'sent' | 'behind';
 	readonly outlastsOutages: boolean;
-	/** How many attempts no outage explains: the replica has refused the read, or has answered everything but it. */
+	/**
+	 * How many attempts no outage explains: the replica has refused the read, or has answered everything but
+	 * it.
+	 */
 	faults: number;
 	/** When the read was last sent, according to `Clock.now`. */
 	sentAt?: number;
@@ -106,7 +112,10 @@ export class LogReads {
 		this.#send();
 	}
 
-	/** Fails the oldest read. One that outlasts this outage goes to the end instead, so that the others can still fail. */
+	/**
+	 * Fails the oldest read. One that outlasts this outage goes to the end instead, so that the others can
+	 * still fail.
+	 */
 	#giveUpOldest(): void {
 		const oldest = this.#waiting.shift();
 		assert(oldest !== undefined, 'attempts are counted only while a read waits');
@@ -233,7 +242,9 @@ export async function readPositions(
 	return pages.flatMap(({messages}) => messages);
 }
 
-/** Binary-searches the log for the first position at which the monotonic `hasReached` holds, or `last + 1`. */
+/**
+ * Binary-searches the log for the first position at which the monotonic `hasReached` holds, or `last + 1`.
+ */
 export async function findFirst(
 	read: ReadPart,
 	last: number,

@@ -13,12 +13,18 @@ const maxSearched = 1_000_000;
 export const mentionsAfter = (after: number, through: number): number =>
 	Math.max(after, through - maxSearched);
 
-/** Returns the texts of which a mention contains one. The bare nick would also fetch every word that contains it. */
+/**
+ * Returns the texts of which a mention contains one. The bare nick would also fetch every word that contains
+ * it.
+ */
 export const mentionTexts = (nicks: readonly string[]): readonly string[] =>
 	nicks.flatMap(nick => [`@${nick}`, `${nick}:`]);
 export const roomMentionText = `@${everybody}`;
 
-/** Returns the searches for the latest mentions of a person's `nicks` in all public rooms that satisfy `passes`. */
+/**
+ * Returns the searches for the latest mentions of a person's `nicks` in all public rooms that satisfy
+ * `passes`.
+ */
 export const mentionSearches = (
 	nicks: readonly string[],
 	after: number,

@@ -1,4 +1,7 @@
-/** Runs several searches in one backward pass over the log, so that a start costs the same in one room as in a hundred. */
+/**
+ * Runs several searches in one backward pass over the log, so that a start costs the same in one room as in a
+ * hundred.
+ */
 import {maxAlternatives} from '../../model/protocol/limits.ts';
 import {type Alternative, createTest} from '../../model/state/message-filter.ts';
 import {loadRoom} from '../../model/state/rooms.ts';
@@ -34,7 +37,10 @@ export function latestMatches(
 	};
 }
 
-/** Feeds the searches with their matches up to position `through`, and with `withEdits` also with the edits that match. */
+/**
+ * Feeds the searches with their matches up to position `through`, and with `withEdits` also with the edits
+ * that match.
+ */
 export async function searchTogether(
 	read: ReadPart,
 	searches: readonly Search[],

@@ -5,11 +5,11 @@ import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
  * Where a subscription starts:
  * - `after` a position. `cluster` is the `clusterId` that the position belongs to; with any other, the client
  *   fails with `otherCluster`. `connect` requires it unless `after` is 0.
- * - At the `last` messages, counting from the highest position that the replicas report. That does not wait for
- *   a majority, and delivers more old messages if the replicas lag.
+ * - At the `last` messages, counting from the highest position that the replicas report. That does not wait
+ *   for a majority, and delivers more old messages if the replicas lag.
  * - `recent` is like `last`, but settles for the newest messages that arrive within about a second.
- * - `'now'` starts at the next new message, and delivers nothing until a majority has confirmed where the chat
- *   ends; `connect` and the store's `connection` do not wait for that. After a start during an outage,
+ * - `'now'` starts at the next new message, and delivers nothing until a majority has confirmed where the
+ *   chat ends; `connect` and the store's `connection` do not wait for that. After a start during an outage,
  *   timestamps tell the messages written since then from older ones, which is only as exact as the replicas'
  *   clocks agree.
  */
@@ -50,7 +50,10 @@ export class Subscription {
 	#activeAt = 0;
 	#hasLoads = false;
 	#isReadingRecent = false;
-	/** Whether pages are dropped until `release`. The subscription exists even so, because it brings the presence list. */
+	/**
+	 * Whether pages are dropped until `release`. The subscription exists even so, because it brings the
+	 * presence list.
+	 */
 	#awaitsEnd: boolean;
 	#hasDroppedPage = false;
 
@@ -80,7 +83,10 @@ export class Subscription {
 		if (this.#position !== null) this.resubscribe();
 	}
 
-	/** Starts or resumes on a new connection. `end` is the position of the chat's last message, as far as is known. */
+	/**
+	 * Starts or resumes on a new connection. `end` is the position of the chat's last message, as far as is
+	 * known.
+	 */
 	onConnected(end: number): void {
 		if (this.#isReadingRecent) return;
 		if (this.#position === null) {

@@ -128,7 +128,9 @@ export class Outbox {
 		if (this.#entries.delete(key)) this.#saveSoon();
 	}
 
-	/** Writes the changes now rather than at the end of the turn. Call it before showing a message as accepted. */
+	/**
+	 * Writes the changes now rather than at the end of the turn. Call it before showing a message as accepted.
+	 */
 	save(): void {
 		if (this.#state !== 'changed') return;
 		this.#state = 'saved';

@@ -7,8 +7,8 @@ import type {ClientLimits} from '../limits.ts';
 import {messageAt} from '../store/message-history.ts';
 
 /**
- * Whether a message may be private, so that its absence from a page proves nothing: it is withheld from a sender
- * who has lost access since, or has left their gateway.
+ * Whether a message may be private, so that its absence from a page proves nothing: it is withheld from a
+ * sender who has lost access since, or has left their gateway.
  */
 export const mayBeWithheld = (target: Destination | undefined): boolean =>
 	target?.reference !== undefined || target?.room?.startsWith('@') === true;
@@ -27,7 +27,10 @@ const isSameRoom = (requested = '', logged = ''): boolean =>
 export class OwnMessages {
 	/** Acknowledged requests whose messages have not arrived yet, by position. */
 	readonly #requests = new Map<number, ClientMessage>();
-	/** The latest pages, oldest first and none of them empty, since a message may arrive before its acknowledgement. */
+	/**
+	 * The latest pages, oldest first and none of them empty, since a message may arrive before its
+	 * acknowledgement.
+	 */
 	readonly #pages: Array<readonly ChatMessage[]> = [];
 	#messageCount = 0;
 	#lastPosition = 0;

@@ -13,7 +13,10 @@ export class SessionNick {
 		this.current = nick;
 	}
 
-	/** Takes the nick that the person has after `slot`, unless a later one is known. Returns whether it has changed. */
+	/**
+	 * Takes the nick that the person has after `slot`, unless a later one is known. Returns whether it has
+	 * changed.
+	 */
 	adopt(nick: string, slot: Slot): boolean {
 		if (slot < this.#slot) return false;
 		this.#slot = slot;
@@ -30,8 +33,8 @@ export class SessionNick {
 	}
 
 	/**
-	 * Handles the opening of the session in `slot`. `requestedNick` is the nick that the operation has asked for, if any.
-	 * Returns whether the nick has changed, and the taken nick for which it is a fallback.
+	 * Handles the opening of the session in `slot`. `requestedNick` is the nick that the operation has asked
+	 * for, if any. Returns whether the nick has changed, and the taken nick for which it is a fallback.
 	 */
 	onOpened(slot: Slot, requestedNick: string | undefined): {isChanged: boolean; takenNick: string | null} {
 		// `current` may have been adopted while the session was opening. Only a name requested later replaces it.
@@ -46,8 +49,8 @@ export class SessionNick {
 }
 
 /**
- * Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… Each try is a line of the log, so a script
- * that makes a new key for every run pays N lines for its Nth.
+ * Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… Each try is a line of the log,
+ * so a script that makes a new key for every run pays N lines for its Nth.
  */
 function similarNick(nick: string): string {
 	const [, stem = '', number = ''] = /^(.*?)(\d*)$/u.exec(nick) ?? [];

@@ -38,8 +38,8 @@ export function notify(operation: SessionOperation, result: SubmitResult): void 
 }
 
 /**
- * Returns the result of an operation that ends before it is sent. A message does not get the reason for closing, which
- * may describe the one in flight.
+ * Returns the result of an operation that ends before it is sent. A message does not get the reason for
+ * closing, which may describe the one in flight.
  */
 export const unsentResult = ({type}: SessionOperation, failure: OpenFailure): SubmitResult => ({
 	...unsent,

@@ -10,7 +10,9 @@ export class SessionRecipients {
 	readonly #client: {readonly store: ClientStore};
 	/** Returns the id of the session's person, if it is known. */
 	readonly #userOf: () => string | undefined;
-	/** The names to which all waiting and future messages are addressed with the result of `readCorrespondents`. */
+	/**
+	 * The names to which all waiting and future messages are addressed with the result of `readCorrespondents`.
+	 */
 	readonly #knownNames = new Set<string>();
 
 	constructor(client: {readonly store: ClientStore}, userOf: () => string | undefined) {
@@ -19,8 +21,8 @@ export class SessionRecipients {
 	}
 
 	/**
-	 * Adds to a private message the ids of the people whom its conversation is with, as far as they are known. Only the
-	 * text `!new` to a single name goes to whoever has that name now.
+	 * Adds to a private message the ids of the people whom its conversation is with, as far as they are known.
+	 * Only the text `!new` to a single name goes to whoever has that name now.
 	 */
 	address(text: string, target: Destination | undefined): Destination | undefined {
 		if (!isToName(target) || isToNewOwner(text, target)) return target;
@@ -33,7 +35,10 @@ export class SessionRecipients {
 		return people.some(Boolean) ? {...target, recipient: people.join(',')} : target;
 	}
 
-	/** Once a `!new` is in the log, lets later messages to that name reach its new owner, including the queued ones. */
+	/**
+	 * Once a `!new` is in the log, lets later messages to that name reach its new owner, including the queued
+	 * ones.
+	 */
 	followNewOwner(
 		{text, target}: MessageOperation,
 		position: number,
@@ -53,7 +58,10 @@ export class SessionRecipients {
 		return namesOf(target.room).filter((name, index) => !given?.[index] && !this.#knownNames.has(name));
 	}
 
-	/** Records that the correspondents of these names have been read, and addresses the waiting messages to them. */
+	/**
+	 * Records that the correspondents of these names have been read, and addresses the waiting messages to
+	 * them.
+	 */
 	learn(names: readonly string[], waiting: readonly SessionOperation[]): void {
 		for (const name of names) this.#knownNames.add(name);
 		this.#readdress(waiting, names);

@@ -54,8 +54,9 @@ export type SessionClient = {
 	/** Returns the id of the session's person, if it is known. */
 	personOf?(session: Session): string | undefined;
 	/**
-	 * Resolves once the store's `correspondents` knows whom each of these nicks stands for to the session's person.
-	 * Rejects with a ClientError. Without it, a session goes by the messages that the client happens to have received.
+	 * Resolves once the store's `correspondents` knows whom each of these nicks stands for to the session's
+	 * person. Rejects with a ClientError. Without it, a session goes by the messages that the client happens to
+	 * have received.
 	 */
 	readonly readCorrespondents?:
 		| ((session: Session, names: readonly string[]) => Promise<unknown>)
@@ -80,8 +81,9 @@ export type SessionClient = {
  * An operation waits in `#queue`, becomes `#current`, and is served by one `#request` after another until it
  * has its result. Between calls:
  *
- * - `#request` is set exactly if `#current` is, unless that waits for `readCorrespondents`. Operations are queued
- *   only behind a current one. They are therefore sent in order, and the client need only retry `#request`.
+ * - `#request` is set exactly if `#current` is, unless that waits for `readCorrespondents`. Operations are
+ *   queued only behind a current one. They are therefore sent in order, and the client need only retry
+ *   `#request`.
  * - A message in flight carries `#session` and `#sequence + 1`, which distinguish its result from a late
  *   result of an earlier message.
  * - If `#session` is 0, the session must be opened before its next message. That is the case at first, after
@@ -237,8 +239,8 @@ export class Session {
 	}
 
 	/**
-	 * Delays the session's first message that goes by a name alone, until the client knows whom that has stood for.
-	 * Returns whether the message waits.
+	 * Delays the session's first message that goes by a name alone, until the client knows whom that has stood
+	 * for. Returns whether the message waits.
 	 */
 	#awaitCorrespondents(operation: MessageOperation): boolean {
 		const {readCorrespondents} = this.#sessionClient;
@@ -412,8 +414,8 @@ export class Session {
 	}
 
 	/**
-	 * Ends every waiting operation with `failure`. A message in flight becomes `unknown`, so, as after a gap, the
-	 * session is reopened before the next one.
+	 * Ends every waiting operation with `failure`. A message in flight becomes `unknown`, so, as after a gap,
+	 * the session is reopened before the next one.
 	 */
 	fail(failure: OpenFailure): void {
 		const current = this.#current;

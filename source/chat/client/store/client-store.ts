@@ -79,7 +79,10 @@ export type ClientSnapshot = {
 	readonly readMarks: ReadMarks;
 	/** The rooms that have messages. #main is included only if it has a topic. */
 	readonly rooms: readonly Room[];
-	/** Maps the position of each known redacted message to the nick that redacted it. The message's text is empty. */
+	/**
+	 * Maps the position of each known redacted message to the nick that redacted it. The message's text is
+	 * empty.
+	 */
 	readonly redacted: ReadonlyMap<number, string>;
 	/** The loaded messages, in order. */
 	readonly messages: readonly ChatMessage[];
@@ -222,7 +225,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 		return isKept();
 	}
 
-	/** Loads one message into `originals`, to quote it or to refer to it. The position must not exceed `lastPosition`. */
+	/**
+	 * Loads one message into `originals`, to quote it or to refer to it. The position must not exceed
+	 * `lastPosition`.
+	 */
 	loadOriginal(position: number): Promise<void> {
 		const loading =
 			this.#loadingOriginals.get(position) ??

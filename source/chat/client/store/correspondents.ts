@@ -26,8 +26,8 @@ const keyOf = (user: string, room: string): string => `${user} ${foldName(room)}
  * Remembers which person each private conversation is with, so that the log can decline a message if the name
  * has since passed to somebody else. `user` is a person id, because a gateway serves many.
  *
- * Messages keep the spelling of their nick, so those from `ſam`, before `sam` existed, are in the conversation with
- * `sam`. Two people who both write under a spelling that neither owns share a conversation.
+ * Messages keep the spelling of their nick, so those from `ſam`, before `sam` existed, are in the
+ * conversation with `sam`. Two people who both write under a spelling that neither owns share a conversation.
  */
 export class Correspondents {
 	/** The id of the client's own user as last known, which may be from an earlier run. */
@@ -42,8 +42,9 @@ export class Correspondents {
 	}
 
 	/**
-	 * Returns the id of the person whom `user` knows by a name such as `@bob`. An IRC client's conversation follows the renames
-	 * of its name's present owner, so it may have begun under any of their nicks, unless `!new` has settled the name.
+	 * Returns the id of the person whom `user` knows by a name such as `@bob`. An IRC client's conversation
+	 * follows the renames of its name's present owner, so it may have begun under any of their nicks, unless
+	 * `!new` has settled the name.
 	 */
 	get(user: string, room: string): string | undefined {
 		const own = this.#people.get(keyOf(user, room));
@@ -103,8 +104,8 @@ export class Correspondents {
 	}
 
 	/**
-	 * Binds all nicks of the people who have lost them since `before`. A conversation has followed their renames,
-	 * so it may have a name that no message has used.
+	 * Binds all nicks of the people who have lost them since `before`. A conversation has followed their
+	 * renames, so it may have a name that no message has used.
 	 */
 	onRenamesChanged(before: Renames): void {
 		for (const [key, {person, rank}] of this.#people) {
@@ -117,8 +118,9 @@ export class Correspondents {
 	}
 
 	/**
-	 * Adds to people's former nicks the spellings that a rename to a look-alike has replaced, so that a conversation
-	 * under such a name follows its person. Other look-alikes stay unknown, since they may be meant for somebody else.
+	 * Adds to people's former nicks the spellings that a rename to a look-alike has replaced, so that a
+	 * conversation under such a name follows its person. Other look-alikes stay unknown, since they may be
+	 * meant for somebody else.
 	 */
 	withReplacedNicks(people: readonly PersonNames[], members: readonly string[]): readonly PersonNames[] {
 		const owned = new Set([...members, ...people.flatMap(nicksOf)].map(foldName));
@@ -134,7 +136,10 @@ export class Correspondents {
 		return [...byPerson.values()];
 	}
 
-	/** Forgets whom a name stood for before the user's `!new` at `position`. The owner's other nicks are unaffected. */
+	/**
+	 * Forgets whom a name stood for before the user's `!new` at `position`. The owner's other nicks are
+	 * unaffected.
+	 */
 	forget(user: string, room: string, position: number): void {
 		this.#set(keyOf(user, room), {person: undefined, rank: position});
 	}

@@ -4,8 +4,8 @@ import type {PeopleList, Presence, Profile, RenamedPeople, Roster} from '../../m
 import {Correspondents} from './correspondents.ts';
 
 /**
- * Who is present, who is a member, and what they are called. The slot of `renames` never decreases, so a failover to a
- * lagging replica does not rewind it.
+ * Who is present, who is a member, and what they are called. The slot of `renames` never decreases, so a
+ * failover to a lagging replica does not rewind it.
  */
 export class KnownPeople {
 	/** The presence list as received. */
@@ -23,7 +23,10 @@ export class KnownPeople {
 	#ownRename: Profile | null = null;
 	readonly correspondents = new Correspondents(() => this.renames);
 
-	/** Updates the presence list. Users missing from an incomplete list are kept, since they may be reconnecting. */
+	/**
+	 * Updates the presence list. Users missing from an incomplete list are kept, since they may be
+	 * reconnecting.
+	 */
 	setPeople({people, isComplete}: PeopleList): void {
 		this.#announced = isComplete ? people : [...people, ...this.#missingFrom(people)];
 		this.present = this.renames.presenceOf(this.#announced);
@@ -45,7 +48,9 @@ export class KnownPeople {
 		}
 	}
 
-	/** Updates the members and the renamed people, unless they come from a replica that lags behind the last. */
+	/**
+	 * Updates the members and the renamed people, unless they come from a replica that lags behind the last.
+	 */
 	setRoster(roster: Roster): void {
 		if (roster.slot < this.renames.slot) return;
 		this.#renamed = roster;
@@ -55,7 +60,9 @@ export class KnownPeople {
 		this.#updateRenames();
 	}
 
-	/** The roster is rate-limited, so it may report the user's own rename only after messages to the new nick. */
+	/**
+	 * The roster is rate-limited, so it may report the user's own rename only after messages to the new nick.
+	 */
 	#updateRenames(): void {
 		const {people, slot} = this.#renamed;
 		const own = this.#ownRename && this.#ownRename.slot > slot ? [this.#ownRename] : [];

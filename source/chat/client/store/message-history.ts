@@ -29,7 +29,10 @@ export type HistoryEntry = ChatMessage | Omission;
 /** A subset of the chat, such as a room, whose history can be loaded on its own. */
 export type ChatPart = {
 	readonly name: string;
-	/** The room filter that covers all of this part's messages; see `MessageFilter`. Without it, all rooms but that of load tests. */
+	/**
+	 * The room filter that covers all of this part's messages; see `MessageFilter`. Without it, all rooms but
+	 * that of load tests.
+	 */
 	readonly room?: string;
 	/** Narrows the filter for a private conversation. */
 	readonly with?: Partners;
@@ -66,7 +69,10 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 	return entry && isMessage(entry) && entry.position === position ? entry : undefined;
 }
 
-/** Single messages from unloaded parts of the chat, by position. Null means that the user can read no message there. */
+/**
+ * Single messages from unloaded parts of the chat, by position. Null means that the user can read no message
+ * there.
+ */
 export type Originals = ReadonlyMap<number, ChatMessage | null>;
 
 /**

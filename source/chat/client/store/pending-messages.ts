@@ -6,7 +6,10 @@ import type {ChatMessage, Destination} from '../../model/state/types.ts';
 export type PendingMessage = {
 	readonly key: number;
 	readonly client: string;
-	/** The sequence number, or null until the message is sent. Together with `client`, it identifies the message. */
+	/**
+	 * The sequence number, or null until the message is sent. Together with `client`, it identifies the
+	 * message.
+	 */
 	readonly sequence: number | null;
 	readonly nick: string;
 	readonly text: string;

@@ -23,8 +23,8 @@ const parseKey = ({secret, privateKey: pem}: SecretFile): KeyObject | undefined 
 	attempt(() => (pem === undefined ? deriveKey(secret) : createPrivateKey(pem)));
 
 /**
- * Returns the TLS key shared by a cluster's replicas: the one in the secret file, or one derived from the secret.
- * Returns undefined if it is damaged.
+ * Returns the TLS key shared by a cluster's replicas: the one in the secret file, or one derived from the
+ * secret. Returns undefined if it is damaged.
  */
 export function intactKey(file: SecretFile): KeyObject | undefined {
 	const key = parseKey(file);
@@ -80,8 +80,8 @@ export async function findServerKey(
 }
 
 /**
- * Resolves with whether the secret at `location` is another chat's. That is known only if the configuration has a
- * certificate, and a readable secret fails to match it.
+ * Resolves with whether the secret at `location` is another chat's. That is known only if the configuration
+ * has a certificate, and a readable secret fails to match it.
  */
 export async function isForeignSecret({replicas}: ClusterConfig, location: SecretLocation): Promise<boolean> {
 	const {certificate} = replicas[0]!;

@@ -4,7 +4,9 @@ import {programName} from '../../../program/program-name.ts';
 import type {Disk, Host} from '../../../replication/index.ts';
 import {readKey, readMountedFile, systemDisk, writeAtomically} from '../../../replication/index.ts';
 
-/** The key with which replicas and administrators authenticate each other. Never displayed, logged or sent. */
+/**
+ * The key with which replicas and administrators authenticate each other. Never displayed, logged or sent.
+ */
 export type ClusterSecret = Buffer;
 
 /** The location of the secret: `secretFile` if set, otherwise the file `secret` in the data directory. */

@@ -33,7 +33,10 @@ export type ClusterConfig = {
 	readonly invitation?: Invitation;
 	/** Whether anybody who can connect may read and write. */
 	readonly open: boolean;
-	/** Set if `open` is omitted and only this machine can connect. The chat is then open to the account that runs it. */
+	/**
+	 * Set if `open` is omitted and only this machine can connect. The chat is then open to the account that
+	 * runs it.
+	 */
 	readonly isPersonal?: true;
 
 	/** How long a leader may stay silent, or make no progress on pending work, before it is suspected. */
@@ -99,7 +102,9 @@ export const defaults = {...constants, ...mapKeys<Tunable, number>(tunables, nam
 /** The `bind` address for all interfaces: IPv4, and IPv6 if available. */
 export const allAddresses = '::';
 
-/** Returns the default `bind` address for a host. Host names are never looked up, as they may not resolve yet. */
+/**
+ * Returns the default `bind` address for a host. Host names are never looked up, as they may not resolve yet.
+ */
 export const defaultBind = (host: string): string => (literalHostPattern.test(host) ? host : allAddresses);
 const literalHostPattern = /^localhost$|^[\d.]+$|:/;
 

@@ -62,7 +62,9 @@ export function readConfigText(path: string): string {
 	}
 }
 
-/** Throws a UserError unless `replicas`, which were read from `path`, have the ids of a new cluster: 0 to 2f. */
+/**
+ * Throws a UserError unless `replicas`, which were read from `path`, have the ids of a new cluster: 0 to 2f.
+ */
 export function checkFoundingIds({replicas}: Pick<ClusterConfig, 'replicas'>, path: string): void {
 	if (replicas.every(({id}) => id < replicas.length)) return;
 	// The error names an index in the file, whereas `replicas` is sorted.
@@ -131,7 +133,10 @@ const integerSchema = (min: number, max: number) =>
 export const isHost = (value: unknown): value is string =>
 	typeof value === 'string' && (isIP(value) !== 0 || hostPattern.test(value));
 
-/** A host name or IP address, in lower case. Only `bind` may be a wildcard address, because peers cannot connect to one. */
+/**
+ * A host name or IP address, in lower case. Only `bind` may be a wildcard address, because peers cannot
+ * connect to one.
+ */
 const hostSchema = (allowsWildcard: boolean) =>
 	v.pipe(
 		v.custom<string>(isHost, ({input}) => `must be a host name or an IP address, ${describeInput(input)}`),

@@ -9,16 +9,18 @@ import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 import {type ClusterConfig, withReplicas} from './cluster.ts';
 
-/** Path of the replica list that running replicas maintain, so that local commands can find the whole cluster. */
+/**
+ * Path of the replica list that running replicas maintain, so that local commands can find the whole cluster.
+ */
 export const knownReplicasPath = (data: string): string => join(data, 'replicas');
 
 /** Returns the content of the file, for a caller that must notice if the write fails. */
 export const encodeKnownReplicas = (replicas: KnownReplicas): string => `${JSON.stringify(replicas)}\n`;
 
 /**
- * Durably saves the replicas' addresses for the next start, where an added replica needs them to find its own.
- * Never overwrites a newer list, since a replica that is catching up replays old changes. Errors are ignored; the
- * next change rewrites the file.
+ * Durably saves the replicas' addresses for the next start, where an added replica needs them to find its
+ * own. Never overwrites a newer list, since a replica that is catching up replays old changes. Errors are
+ * ignored; the next change rewrites the file.
  */
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
 	try {
@@ -33,8 +35,8 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
 }
 
 /**
- * Reads a saved replica list; undefined if it is missing or damaged. Throws a UserError if the file cannot be read, or
- * is not a regular file.
+ * Reads a saved replica list; undefined if it is missing or damaged. Throws a UserError if the file cannot be
+ * read, or is not a regular file.
  */
 export function requireKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
@@ -51,7 +53,10 @@ export function requireKnownReplicas(path: string): KnownReplicas | undefined {
 	}
 }
 
-/** Like `requireKnownReplicas`, but an unreadable file counts as missing. A client learns the list from any replica. */
+/**
+ * Like `requireKnownReplicas`, but an unreadable file counts as missing. A client learns the list from any
+ * replica.
+ */
 export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
 		return requireKnownReplicas(path);
@@ -60,7 +65,10 @@ export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	}
 }
 
-/** Applies the replica list that is saved at `path`, since the replicas may have changed after cluster.json was written. */
+/**
+ * Applies the replica list that is saved at `path`, since the replicas may have changed after cluster.json
+ * was written.
+ */
 export function withKnownReplicas(
 	cluster: ClusterConfig,
 	path: string,

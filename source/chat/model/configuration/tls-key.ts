@@ -16,7 +16,10 @@ function describeKey({asymmetricKeyType: type, asymmetricKeyDetails: details}: K
 	return `${details?.namedCurve ?? type}${size}`;
 }
 
-/** Throws a UserError if a TLS server cannot use the key from the file `path` with its certificates, given in PEM. */
+/**
+ * Throws a UserError if a TLS server cannot use the key from the file `path` with its certificates, given in
+ * PEM.
+ */
 export function refuseUnusableKey(key: KeyObject, cert: string, path: string): void {
 	if (cannotSign(key))
 		throw new UsageError(`TLS cannot use the private key in ${path} (${describeKey(key)}): ${keyAdvice}`);
@@ -30,7 +33,10 @@ export function refuseUnusableKey(key: KeyObject, cert: string, path: string): v
 	}
 }
 
-/** Like `createCertificate`, for a key that a user has put into the file `path`. Rejects with a UserError if it is unsuitable. */
+/**
+ * Like `createCertificate`, for a key that a user has put into the file `path`. Rejects with a UserError if
+ * it is unsuitable.
+ */
 export async function certify(key: KeyObject, path: string): Promise<string> {
 	if (!canCertify(key))
 		throw new UsageError(

@@ -6,8 +6,8 @@ import {attempt, codeOf} from '../../../common/system-errors.ts';
 import {certificateIn} from './config.ts';
 
 /**
- * Writes cluster.json whole. A missing file is never created through a symbolic link, because the text may be a backup's.
- * Rejects with a UserError that quotes its certificate if the file is read-only.
+ * Writes cluster.json whole. A missing file is never created through a symbolic link, because the text may be
+ * a backup's. Rejects with a UserError that quotes its certificate if the file is read-only.
  */
 export async function writeConfig(path: string, text: string): Promise<void> {
 	const exists = attempt(() => pathExists(path));

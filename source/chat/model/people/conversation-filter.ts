@@ -6,7 +6,10 @@ import type {Renames} from './names.ts';
 
 export type ConversationFilter = {readonly room: string; readonly with?: Partners};
 
-/** Returns a filter that covers a conversation such as `#ops` or `@ann,bob`. It may also select other private messages. */
+/**
+ * Returns a filter that covers a conversation such as `#ops` or `@ann,bob`. It may also select other private
+ * messages.
+ */
 export function filterOfConversation(conversation: string, renames: Renames): ConversationFilter {
 	if (!conversation.startsWith('@')) return {room: conversation};
 	const partners = namesOf(conversation).map(name => renames.aliasesOf(name));

@@ -14,7 +14,9 @@ export type Credentials = {
 	readonly secret?: Buffer | undefined;
 	/** If set, the secret is used only to authenticate the replicas, not to claim any rights. */
 	readonly isGuest?: true;
-	/** Set for somebody who has only logged in to this program, and so does not get the rights of its account. */
+	/**
+	 * Set for somebody who has only logged in to this program, and so does not get the rights of its account.
+	 */
 	readonly isForeign?: true;
 };
 

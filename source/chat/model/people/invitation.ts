@@ -53,7 +53,10 @@ export function encodeInvitation(cluster: ClusterConfig, invitation: Invitation)
 
 export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invitation: Invitation};
 
-/** Decodes the invitation in an untrusted text. Throws a UserError, which never quotes the text because it is secret. */
+/**
+ * Decodes the invitation in an untrusted text. Throws a UserError, which never quotes the text because it is
+ * secret.
+ */
 export function decodeInvitation(pasted: string): DecodedInvitation {
 	if (candidatesIn(pasted, 'invitation').length === 0) refuseOtherCredential(pasted);
 	const text = findToken(pasted, 'invitation', prefix, unpack);
@@ -84,7 +87,10 @@ function unpack(data: string): string | undefined {
 	return data.startsWith(withChecksum(body)) ? inflated.buffer.toString() : undefined;
 }
 
-/** The result of `inflateRawSync` with `info`. The engine has counted the bytes up to the end of the compressed data. */
+/**
+ * The result of `inflateRawSync` with `info`. The engine has counted the bytes up to the end of the
+ * compressed data.
+ */
 type Inflated = {readonly buffer: Buffer; readonly engine: Zlib};
 
 /** Appends a checksum, and encodes the result in base64url. */

@@ -3,8 +3,8 @@ import type {PersonNames} from '../state/members.ts';
 import {includesName, isNickOf, nicksOf} from './names.ts';
 
 /**
- * Like `isNickOf`, but also accepts a look-alike, because a rename to one replaces the old spelling instead of keeping
- * it as a former nick. Use it only for a name that this person is known to have used.
+ * Like `isNickOf`, but also accepts a look-alike, because a rename to one replaces the old spelling instead
+ * of keeping it as a former nick. Use it only for a name that this person is known to have used.
  */
 export const wasNickOf = (names: PersonNames, name: string): boolean =>
 	isNickOf(names, name) || nicksOf(names).map(nameKeyOf).includes(nameKeyOf(name));

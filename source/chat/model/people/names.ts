@@ -10,7 +10,9 @@ import {safeNick} from '../text/safe-nick.ts';
 export const includesName = (names: readonly string[], name: string): boolean =>
 	names.some(each => foldName(each) === foldName(name));
 
-/** Normalizes a name such as `#Ops`, `@Bob` or `@bob,Ann`. The result is also the address of the conversation. */
+/**
+ * Normalizes a name such as `#Ops`, `@Bob` or `@bob,Ann`. The result is also the address of the conversation.
+ */
 export const toConversationName = (name: string): string =>
 	name.startsWith('@') ? privateRoom(namesOf(name)) : foldName(name);
 
@@ -23,8 +25,9 @@ type KnownNames = {
 };
 
 /**
- * Returns the label of a conversation: a room's name, or `@` and each nick as its owner spells it. An unknown nick stays
- * as given. The address must not be shown, since folding can make a nick look like another: `Νika` becomes `νika`.
+ * Returns the label of a conversation: a room's name, or `@` and each nick as its owner spells it. An unknown
+ * nick stays as given. The address must not be shown, since folding can make a nick look like another: `Νika`
+ * becomes `νika`.
  */
 export function labelOf(name: string, known: KnownNames): string {
 	if (!name.startsWith('@')) return foldName(name);
@@ -55,7 +58,10 @@ export type Addressed = {
 	readonly target?: Target | undefined;
 };
 
-/** Returns the names to which a private message is addressed, each with its person unless the message is pending. */
+/**
+ * Returns the names to which a private message is addressed, each with its person unless the message is
+ * pending.
+ */
 export function addresseesOf({target}: Addressed): Array<readonly [string, string | undefined]> {
 	const names = namesOf(target?.room ?? '@');
 	return names.map((name, index) => [name, target?.readers?.at(index - names.length)]);
@@ -83,7 +89,10 @@ export class Renames {
 		this.#byName = new Map(people.flatMap(names => nicksOf(names).map(nick => [foldName(nick), names])));
 	}
 
-	/** Returns a copy in which each conversation stays with the person whom `personOf` returns for its folded name. */
+	/**
+	 * Returns a copy in which each conversation stays with the person whom `personOf` returns for its folded
+	 * name.
+	 */
 	knownAs(personOf: (name: string) => string | undefined): Renames {
 		if (this.#byPerson.size === 0) return this;
 		const copy = new Renames({people: [...this.#byPerson.values()], slot: this.slot}, this.#wasNickOf);
@@ -113,7 +122,10 @@ export class Renames {
 		return names ? nicksOf(names) : [name];
 	}
 
-	/** Returns the ids and the names that cover every message in which `partnerOf` or `nickOf` finds somebody called `name`. */
+	/**
+	 * Returns the ids and the names that cover every message in which `partnerOf` or `nickOf` finds somebody
+	 * called `name`.
+	 */
 	aliasesOf(name: string): readonly string[] {
 		const owners = [...this.#byPerson.values()].filter(names => isNickOf(names, name));
 		return [...new Set([name, ...owners.map(({person}) => person), ...this.nicksOf(name)])];
@@ -145,8 +157,9 @@ export class Renames {
 	}
 
 	/**
-	 * Returns the name of the conversation with `person`, who has used `name`: the latest of their nicks by which the
-	 * user knows nobody else. Without a person, it goes by the one whom the user knows by the name, or else by its owner.
+	 * Returns the name of the conversation with `person`, who has used `name`: the latest of their nicks by
+	 * which the user knows nobody else. Without a person, it goes by the one whom the user knows by the name,
+	 * or else by its owner.
 	 */
 	partnerOf(name: string, person = this.#correspondents.get(foldName(name))): string {
 		const nick = this.nickOf(name, person);
@@ -154,14 +167,19 @@ export class Renames {
 		return this.nicksOf(nick).findLast(each => !this.#contested.has(foldName(each))) ?? nick;
 	}
 
-	/** Returns the current name of a conversation: `@robert` for `@bob` after bob's rename. Rooms keep theirs. */
+	/**
+	 * Returns the current name of a conversation: `@robert` for `@bob` after bob's rename. Rooms keep theirs.
+	 */
 	conversationOf(name: string): string {
 		return name.startsWith('@')
 			? privateRoom(namesOf(name).map(nick => this.partnerOf(nick)))
 			: foldName(name);
 	}
 
-	/** Whether `conversationOf` follows a former nick to its owner, although unread history may show that it means another. */
+	/**
+	 * Whether `conversationOf` follows a former nick to its owner, although unread history may show that it
+	 * means another.
+	 */
 	isGuess(conversation: string): boolean {
 		const isOpen = (name: string) => this.#correspondents.has(name) && !this.#correspondents.get(name);
 		const hasMoved = (name: string) => !includesName([name], this.partnerOf(name));

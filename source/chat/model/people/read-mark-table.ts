@@ -3,7 +3,10 @@ import type {DeviceReadMarks, ReadMarks} from '../protocol/events.ts';
 import {maxReadMarks} from '../protocol/limits.ts';
 import type {Members} from '../state/members.ts';
 
-/** The read marks of a limited number of devices. Marks only increase, so they can be added in any order, and twice. */
+/**
+ * The read marks of a limited number of devices. Marks only increase, so they can be added in any order, and
+ * twice.
+ */
 export class ReadMarkTable {
 	readonly #marks = new Map<string, ReadMarks>();
 	readonly #maxDevices: number;

@@ -4,7 +4,8 @@ import type {Challenge} from './events.ts';
 
 /**
  * Returns the fields covered by the proof in a challenge. The client's nonce prevents replay, and the replica
- * id prevents relaying another replica's proof. A person's proof of the account has their public key as the nonce.
+ * id prevents relaying another replica's proof. A person's proof of the account has their public key as the
+ * nonce.
  */
 export const challengeHandshake = (
 	challenge: Pick<Challenge, 'cluster' | 'rules' | 'version' | 'id' | 'nonce'>,

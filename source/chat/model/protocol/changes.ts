@@ -2,7 +2,10 @@ import * as v from 'valibot';
 import {attempt} from '../../../common/system-errors.ts';
 import {count, createDecoder} from './schema-parts.ts';
 
-/** The events that a replica sends whole once per connection, each with the event that then carries its changes. */
+/**
+ * The events that a replica sends whole once per connection, each with the event that then carries its
+ * changes.
+ */
 export const changeEvents = {
 	people: 'peopleChanges',
 	rooms: 'roomsChanges',
@@ -27,9 +30,9 @@ const hasFields = (value: unknown): value is Fields =>
 	typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /**
- * Describes a JSON value by how it differs from an earlier one: an object by its changed fields, a list by its
- * `parts` if they are shorter, and anything else by itself. Returns undefined if the whole
- * value has to be sent, because a field was added or removed, or a list has become an object.
+ * Describes a JSON value by how it differs from an earlier one: an object by its changed fields, a list by
+ * its `parts` if they are shorter, and anything else by itself. Returns undefined if the whole value has to
+ * be sent, because a field was added or removed, or a list has become an object.
  */
 export function changesBetween(before: unknown, after: unknown): unknown {
 	if (Array.isArray(before) && Array.isArray(after)) {
@@ -46,7 +49,10 @@ export function changesBetween(before: unknown, after: unknown): unknown {
 	return changes.some(([, change]) => change === undefined) ? undefined : Object.fromEntries(changes);
 }
 
-/** Splits `after` into parts, in linear time. Each item of `before` is used at most once, wherever it has moved. */
+/**
+ * Splits `after` into parts, in linear time. Each item of `before` is used at most once, wherever it has
+ * moved.
+ */
 function partsOf(before: readonly unknown[], after: readonly unknown[]): readonly Part[] {
 	const unused = Map.groupBy([...before.keys()].reverse(), index => JSON.stringify(before[index]));
 	const parts: Part[] = [];
@@ -61,7 +67,10 @@ function partsOf(before: readonly unknown[], after: readonly unknown[]): readonl
 	return parts;
 }
 
-/** The inverse of `changesBetween`. Returns undefined if the changes do not fit, and does not validate the result. */
+/**
+ * The inverse of `changesBetween`. Returns undefined if the changes do not fit, and does not validate the
+ * result.
+ */
 export const applyChanges = (before: unknown, changes: unknown): unknown =>
 	attempt(() => withChanges(before, changes));
 
@@ -102,8 +111,8 @@ export class ChangeReceiver {
 	readonly #latest = new Map<string, unknown>();
 
 	/**
-	 * Returns the event that a received one stands for. Its payload is still untrusted, and undefined if the changes
-	 * do not fit. Never throws.
+	 * Returns the event that a received one stands for. Its payload is still untrusted, and undefined if the
+	 * changes do not fit. Never throws.
 	 */
 	receive(name: string, payload: unknown): readonly [name: string, payload: unknown] {
 		const whole = wholeEvents.get(name);

@@ -63,7 +63,9 @@ export const serverDecoders = {
 };
 
 export type EndpointHello = Exclude<Hello, {readonly role: 'replica'}>;
-/** A hello that the endpoint cannot accept: of another version, or from a replica that dialed it by mistake. */
+/**
+ * A hello that the endpoint cannot accept: of another version, or from a replica that dialed it by mistake.
+ */
 export type OtherHello = Pick<Hello, 'role' | 'version'>;
 export const decodeOtherHello = createDecoder<OtherHello>(
 	object({role: v.picklist(['client', 'monitor', 'administrator', 'replica']), version: count}),
@@ -82,7 +84,10 @@ export const decodeRangeRequest = createDecoder(
 
 // Requests, results and messages are on the hot path, so they are encoded as rows and decoded by hand.
 
-/** Decodes requests, checking only their shape (see `validateRequest`). `clients` maps indexes to attached ids. */
+/**
+ * Decodes requests, checking only their shape (see `validateRequest`). `clients` maps indexes to attached
+ * ids.
+ */
 export function decodeRequests(
 	value: unknown,
 	clients: ReadonlyMap<number, string>,
@@ -138,7 +143,10 @@ export function decodeResults(value: unknown): IndexedResults | undefined {
 	return results.every(result => result !== undefined) ? results : undefined;
 }
 
-/** Encodes a page as rows, or in the short form of message-runs.ts if its receivers have said that they `takeRuns`. */
+/**
+ * Encodes a page as rows, or in the short form of message-runs.ts if its receivers have said that they
+ * `takeRuns`.
+ */
 export const encodeMessagePage = (page: MessagePage, takeRuns = false): EncodedMessagePage => ({
 	...page,
 	messages: takeRuns ? encodeRuns(page.messages) : page.messages.map(encodeMessageRow),
@@ -272,7 +280,9 @@ function decodeMessage(row: readonly unknown[]): ChatMessage | null | undefined 
 const decodeKnownTarget = createDecoder(nullIfUnknown(targetSchema));
 const decodeRevisions = createDecoder(revisions);
 
-/** Decodes a row that has revisions, or a target from a later release. Returns null for an unknown amendment. */
+/**
+ * Decodes a row that has revisions, or a target from a later release. Returns null for an unknown amendment.
+ */
 function decodeExtendedRow(row: readonly unknown[]): ChatMessage | null | undefined {
 	if (row.length > 10 || Array.isArray(row[8])) return undefined;
 	const isRevised = row.length === 10;

@@ -1,6 +1,6 @@
 /**
- * The one place that decides why the chat waits. Replicas, clients and monitors call `diagnose` with the facts
- * that they have, and diagnosis-text.ts puts the result into words.
+ * The one place that decides why the chat waits. Replicas, clients and monitors call `diagnose` with the
+ * facts that they have, and diagnosis-text.ts puts the result into words.
  */
 
 import {majorityOf, type ReplicaId, type Slot, type View, viewInEpoch} from '../../../consensus/index.ts';
@@ -62,8 +62,8 @@ export type Diagnosis = {readonly outage: Outage | null; readonly warnings: read
 type Witness = SelfReport & {readonly id: ReplicaId};
 
 /**
- * Diagnoses a cluster that tolerates `f` failures, from the facts about each of its replicas. It names a cause
- * only if the facts show it.
+ * Diagnoses a cluster that tolerates `f` failures, from the facts about each of its replicas. It names a
+ * cause only if the facts show it.
  */
 export function diagnose(replicas: readonly ReplicaFacts[], f: number): Diagnosis {
 	const witnesses = replicas.flatMap(each => ('report' in each ? [{...each.report, id: each.id}] : []));

@@ -330,7 +330,10 @@ const namedDenialTexts: Partial<Record<Denial, (name: string) => string>> = {
 		`the original message is in a conversation with other people (check ${name}): send a new message instead`,
 };
 
-/** Returns a human-readable explanation of a denial, with advice where there is any. `name` is the one at fault. */
+/**
+ * Returns a human-readable explanation of a denial, with advice where there is any. `name` is the one at
+ * fault.
+ */
 export const describeDenial = (denial: Denial, name?: string): string =>
 	(name && namedDenialTexts[denial]?.(safeNick(name))) || denialTexts[denial];
 

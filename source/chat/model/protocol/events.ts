@@ -8,15 +8,16 @@ import type {Schema} from './schema-parts.ts';
 import type {clientEvents, deviceReadMarks, memberList, peerPeople, serverEvents} from './schemas.ts';
 
 /**
- * The version of the wire protocol, whose events schemas.ts defines. Every connection starts with a handshake,
- * in which the server speaks first:
+ * The version of the wire protocol, whose events schemas.ts defines. Every connection starts with a
+ * handshake, in which the server speaks first:
  *
  * - `challenge` (server): the server's identity and a nonce, plus its proof of the secret if the connection's
  *   query string has a nonce.
  * - `hello` (dialer): the dialer's role. Clients and monitors sign the challenge; replicas and administrators
  *   prove that they know the secret.
  * - `welcome` (server): accepts the connection. Replicas and administrators get the server's own proof.
- * - `refused` (server): a `Denial`, `secretDiffers` or a one-line reason, after which the connection is closed.
+ * - `refused` (server): a `Denial`, `secretDiffers` or a one-line reason, after which the connection is
+ *   closed.
  *
  * See authentication.ts for the proofs, and versions.ts for version negotiation.
  */
@@ -51,7 +52,10 @@ export type AttachSessions = FromClient['attachSessions'];
 export type SignedPerson = NonNullable<AttachSessions['person']>;
 
 export type ResultRow = FromServer['results'][number];
-/** The result of a request that was not proposed. `busy` means retry later; `refused` means that it is invalid. */
+/**
+ * The result of a request that was not proposed. `busy` means retry later; `refused` means that it is
+ * invalid.
+ */
 export type Rejection = ResultId & {
 	readonly status: 'busy' | 'refused';
 	/** A `Denial` code or a human-readable reason. */
@@ -60,8 +64,8 @@ export type Rejection = ResultId & {
 	readonly name?: string;
 };
 /**
- * The reasons of a `busy` result for a sender who is over the write budget, by whose budget it is. Clients recognize them, also
- * from earlier releases, so they must not be reworded.
+ * The reasons of a `busy` result for a sender who is over the write budget, by whose budget it is. Clients
+ * recognize them, also from earlier releases, so they must not be reworded.
  */
 export const throttledReasons = {
 	person: 'you are sending too fast: wait a moment',
@@ -83,20 +87,23 @@ export type MessageRange = {
 	/** The report for the slot, if the request asked for one. */
 	readonly slot?: SlotReport;
 	/**
-	 * The only person whom the request's `name` has ever stood for, or null if there is none. Absent if it may have
-	 * changed hands.
+	 * The only person whom the request's `name` has ever stood for, or null if there is none. Absent if it may
+	 * have changed hands.
 	 */
 	readonly onlyOwner?: string | null;
 	/** The revoked people who have owned the request's `name`, as far as the replica knows any. */
 	readonly formerOwners?: readonly string[];
-	/** The contacts of the connection's people for that `name`, from dropped messages, if it may have changed hands. */
+	/**
+	 * The contacts of the connection's people for that `name`, from dropped messages, if it may have changed
+	 * hands.
+	 */
 	readonly droppedContacts?: readonly Contact[];
 };
 /** A summary of a slot and its surroundings in the log. */
 export type SlotReport = NonNullable<FromServer['read']['slot']>;
 /**
- * A page of a subscription. If `isLive`, the messages that follow are pushed; otherwise the client must request the
- * next page with another `subscribe`.
+ * A page of a subscription. If `isLive`, the messages that follow are pushed; otherwise the client must
+ * request the next page with another `subscribe`.
  */
 export type MessagePage = MessageRange & {readonly isLive: boolean};
 export type EncodedMessagePage = FromServer['messages'];
@@ -159,7 +166,9 @@ export type KnownReplicas = FromServer['replicas'];
 export type Redactions = FromServer['redacted'];
 /** The person that a device acts as, after `slot`. `person` is '' if the device was removed. */
 export interface Profile extends Named<FromServer['profile']> {}
-/** The people whom clients know of even while they are offline. `members` holds the members' current nicks. */
+/**
+ * The people whom clients know of even while they are offline. `members` holds the members' current nicks.
+ */
 export type Roster = FromServer['roster'];
 /** The people who have changed their nick, after `slot`. */
 export type RenamedPeople = Pick<Roster, 'people' | 'slot'>;

@@ -48,7 +48,9 @@ export const slotsAround = 250;
 /** The upper bound for slots, positions and timestamps, low enough that arithmetic on them stays exact. */
 export const maxCount = 2 ** 50;
 export const maxSessionsPerConnection = 4096;
-/** The maximum packet size for connections that are neither trusted nor gateways. All clients stay within it. */
+/**
+ * The maximum packet size for connections that are neither trusted nor gateways. All clients stay within it.
+ */
 export const strangerPacketBytes = 262_144;
 
 /** Ids are never reused, so they can exceed the size of the cluster. */

@@ -1,9 +1,9 @@
 /**
  * The short form of a list of messages, which takes half as long to parse as a list of rows.
  *
- * A message that follows a plain one in the same room needs no row of its own, but only the five cells `client`,
- * `sequence`, `author`, `nick` and `text`. Its `slot` and `at` precede them if they are new. A list without such cells
- * is a list of rows, so one decoder serves both forms.
+ * A message that follows a plain one in the same room needs no row of its own, but only the five cells
+ * `client`, `sequence`, `author`, `nick` and `text`. Its `slot` and `at` precede them if they are new. A list
+ * without such cells is a list of rows, so one decoder serves both forms.
  */
 import {encodeMessageRow} from '../state/message-codec.ts';
 import type {ChatMessage} from '../state/types.ts';
@@ -33,7 +33,10 @@ export function encodeRuns(messages: readonly ChatMessage[]): unknown[] {
 
 type Sender = Pick<ChatMessage, 'client' | 'author'>;
 
-/** The recent senders by session id. Their messages share these strings, which would be a third of their memory. */
+/**
+ * The recent senders by session id. Their messages share these strings, which would be a third of their
+ * memory.
+ */
 const senders = new Map<unknown, Sender>();
 const maxSenders = 4096;
 
@@ -50,8 +53,8 @@ function decodeSender(client: unknown, author: unknown): Sender | undefined {
 }
 
 /**
- * Decodes an untrusted list in either form. Returns undefined if it is invalid. `decodeRow` returns null to skip a
- * row, and undefined to reject the list.
+ * Decodes an untrusted list in either form. Returns undefined if it is invalid. `decodeRow` returns null to
+ * skip a row, and undefined to reject the list.
  */
 export function decodeRuns(
 	cells: unknown,

@@ -9,8 +9,8 @@ const unhomoglyph = (text: string): string => confusables()(text);
  * Returns a key that is equal for names that look alike (the skeleton of Unicode TR39). The receiving replica
  * writes the key into the log, because the confusables table differs between versions.
  *
- * A rename to a look-alike replaces the old spelling, since both have one key, so messages to that are declined.
- * Khmer names whose subscripts and vowels are in another order look alike, but get different keys.
+ * A rename to a look-alike replaces the old spelling, since both have one key, so messages to that are
+ * declined. Khmer names whose subscripts and vowels are in another order look alike, but get different keys.
  */
 export function nameKeyOf(nick: string): string {
 	// Apply the confusables table before and after each step. Normalization changes how some letters look (the
@@ -22,8 +22,8 @@ export function nameKeyOf(nick: string): string {
 }
 
 /**
- * Gives each letter with marks one spelling, since marks on different sides of a letter look the same in any order. The
- * letter is replaced first, because it may stand for another letter with a mark, as आ does for अा.
+ * Gives each letter with marks one spelling, since marks on different sides of a letter look the same in any
+ * order. The letter is replaced first, because it may stand for another letter with a mark, as आ does for अा.
  */
 const sortMarks = (name: string): string =>
 	name.replace(/\p{L}\p{M}+/gu, marked =>
@@ -35,7 +35,9 @@ const sortMarks = (name: string): string =>
 
 const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, unhomoglyph);
 
-/** Small capitals, which the confusables table treats as distinct letters even though they look like capitals. */
+/**
+ * Small capitals, which the confusables table treats as distinct letters even though they look like capitals.
+ */
 const smallCapitals: Readonly<Record<string, string>> = {
 	ᴀ: 'a',
 	ʙ: 'b',

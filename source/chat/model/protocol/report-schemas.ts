@@ -19,7 +19,9 @@ import {
 
 const slowSync = {ms: count, isRunning: v.boolean()};
 
-/** The fields that a service state and a status have in common. `ReplicaStatus` describes those of the core. */
+/**
+ * The fields that a service state and a status have in common. `ReplicaStatus` describes those of the core.
+ */
 const selfReport = {
 	view,
 	leader: v.nullable(id),
@@ -84,7 +86,9 @@ export const status = object({
 			views: list(view, 1000),
 		}),
 	),
-	/** The slot skipped by fault injection, and how much longer followers tolerate the hole; null means forever. */
+	/**
+	 * The slot skipped by fault injection, and how much longer followers tolerate the hole; null means forever.
+	 */
 	skippedSlot: v.nullable(object({slot: positiveInteger, remainingMs: v.nullable(count)})),
 	/** Whether the free disk space is below twice the reserve. */
 	isDiskLow: v.boolean(),

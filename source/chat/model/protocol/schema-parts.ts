@@ -8,7 +8,9 @@ export type Schema<T> = v.GenericSchema<unknown, T>;
 /** Decodes untrusted JSON. Returns undefined if it is malformed, and never throws. */
 export type Decoder<T> = (value: unknown) => T | undefined;
 
-/** Turns a schema into a decoder. It stops at the first error, because a hostile payload may have very many. */
+/**
+ * Turns a schema into a decoder. It stops at the first error, because a hostile payload may have very many.
+ */
 export const createDecoder =
 	<T>(schema: Schema<T>): Decoder<T> =>
 	value => {
@@ -61,8 +63,8 @@ export const knownItems = <T>(item: Schema<T>, maxLength?: number): Schema<reado
 	);
 
 /**
- * A list of objects that travels as changes. Unchanged items keep their identity (see changes.ts), and are decoded
- * only once, so the input must not be modified afterwards.
+ * A list of objects that travels as changes. Unchanged items keep their identity (see changes.ts), and are
+ * decoded only once, so the input must not be modified afterwards.
  */
 export function changingList<T extends object>(item: Schema<T>, maxLength = 10_000): Schema<readonly T[]> {
 	const decode = createDecoder(item);

@@ -56,8 +56,8 @@ import {
 	variant,
 } from './schema-parts.ts';
 
-// Every event of the client protocol is declared once, in `clientEvents` or `serverEvents` below. The types in
-// events.ts and the decoders in client-codec.ts are derived from them.
+// Every event of the client protocol is declared once, in `clientEvents` or `serverEvents` below. The types
+// in events.ts and the decoders in client-codec.ts are derived from them.
 
 /** A list on the hot path, whose items client-codec.ts decodes by hand. */
 const rows = <Row>() => v.custom<readonly Row[]>(Array.isArray);
@@ -120,7 +120,9 @@ const presence = {
 /** A presence list. The length limit exceeds what a `PresenceTable` can hold. */
 const people = changingList(object(presence), 50_000);
 const isRoomName = (room: string) => roomPattern.test(room) && room === foldName(room);
-/** A client's presence list. Invalid nicks and excess rooms are dropped, so that they cannot hide other users. */
+/**
+ * A client's presence list. Invalid nicks and excess rooms are dropped, so that they cannot hide other users.
+ */
 const clientPeople: typeof people = v.pipe(
 	list(object({...presence, rooms: v.array(checkedName)}), maxPeoplePerClient),
 	v.transform(users =>
@@ -172,7 +174,9 @@ const page = {after: count, end: count, messages: rows<unknown>(), isLive: v.boo
 
 const slotReport = object({
 	slot: count,
-	/** The kinds of lines in the slot. Empty if the slot is not applied yet, or precedes the start of the log. */
+	/**
+	 * The kinds of lines in the slot. Empty if the slot is not applied yet, or precedes the start of the log.
+	 */
 	kinds: list(knownName(lineKinds), 100),
 	/** The first slot of the surrounding range. `through` is the last, and `noOps` lists its no-ops. */
 	from: count,
@@ -321,8 +325,8 @@ export const serverEvents = {
 		/** The time in Unix milliseconds, by the clock that stamps messages. */
 		time: count,
 		/**
-		 * Null until the replica has applied its cluster's founding. It disconnects its clients when it gets its first
-		 * slot, so that they ask again.
+		 * Null until the replica has applied its cluster's founding. It disconnects its clients when it gets its
+		 * first slot, so that they ask again.
 		 */
 		foundings: v.nullable(foundingsSchema),
 	}),
@@ -330,7 +334,9 @@ export const serverEvents = {
 	refused: reason,
 	/** The batch of results from one step of the replica. */
 	results: rows<ResultRow>(),
-	/** Directly precedes a requested page, so that the time between the two is the link's alone; see `PageSize`. */
+	/**
+	 * Directly precedes a requested page, so that the time between the two is the link's alone; see `PageSize`.
+	 */
 	pageFollows: object({}),
 	messages: object(page),
 	read: object({

@@ -25,7 +25,9 @@ export class Receipts {
 	#probedAt: number | null = null;
 	#isProbeLate = false;
 
-	/** Counts bytes that arrived at `now`, in milliseconds. Returns the number to report, if a receipt is due. */
+	/**
+	 * Counts bytes that arrived at `now`, in milliseconds. Returns the number to report, if a receipt is due.
+	 */
 	add(bytes: number, now: number): number | undefined {
 		this.#since ??= now;
 		this.#probedAt ??= now;
@@ -40,8 +42,8 @@ export class Receipts {
 	}
 
 	/**
-	 * Postpones the next receipt, because another sign of life has just been sent. Has no effect while a probe is
-	 * late, since the sender then needs the byte count to extend its timeouts.
+	 * Postpones the next receipt, because another sign of life has just been sent. Has no effect while a probe
+	 * is late, since the sender then needs the byte count to extend its timeouts.
 	 */
 	postpone(): void {
 		if (!this.#isProbeLate) this.#since = null;

@@ -1,6 +1,7 @@
 /**
- * A message's audience is its room, or the people of its private conversation with the names that it gives them. The log's
- * index lists the audiences of each section, so that a read can skip the sections that do not concern it.
+ * A message's audience is its room, or the people of its private conversation with the names that it gives
+ * them. The log's index lists the audiences of each section, so that a read can skip the sections that do not
+ * concern it.
  */
 import {attempt} from '../../../common/system-errors.ts';
 import {foldCase} from '../text/searchable.ts';
@@ -48,13 +49,18 @@ export function isWith(audience: string, partners: Partners): boolean {
 }
 
 const string = '"[^"\\\\]*(?:\\\\.[^"\\\\]*)*"';
-/** Matches the fields of a message's line that tell its audience. No text can imitate them, because its quotes are escaped. */
+/**
+ * Matches the fields of a message's line that tell its audience. No text can imitate them, because its quotes
+ * are escaped.
+ */
 const audienceFields = new RegExp(
 	`"author":"[^"]*",("nick":${string})(?:,"room":(${string})(,"readers":\\[[^\\]]*\\])?)?`,
 	'g',
 );
 
-/** Recent audiences by the fields that they were decoded from. It also lets sections share one copy of each. */
+/**
+ * Recent audiences by the fields that they were decoded from. It also lets sections share one copy of each.
+ */
 const decoded = new Map<string, string>();
 const maxDecoded = 10_000;
 
@@ -71,7 +77,10 @@ function decodeAudience(fields: string): string {
 	return audience;
 }
 
-/** Returns `known`, followed by the other audiences of the messages in these lines of chat.jsonl, read as Latin-1. */
+/**
+ * Returns `known`, followed by the other audiences of the messages in these lines of chat.jsonl, read as
+ * Latin-1.
+ */
 export function audiencesIn(lines: string, known: readonly string[] = []): readonly string[] {
 	let all = known;
 	let previous: string | undefined;

@@ -10,8 +10,8 @@ export type Asker =
 	| {readonly kind: 'removed'}
 	| {
 			/**
-			 * Of those who are not members, an `operator` holds the cluster secret, an open chat has `admitted` others,
-			 * and the rest are `uninvited`.
+			 * Of those who are not members, an `operator` holds the cluster secret, an open chat has `admitted`
+			 * others, and the rest are `uninvited`.
 			 */
 			readonly kind: 'member' | 'operator' | 'admitted' | 'uninvited';
 			readonly person: string;

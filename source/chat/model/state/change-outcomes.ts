@@ -10,9 +10,9 @@ const isChange = (request: SessionlessRequest): boolean =>
 	request.type !== 'openSession' || request.opener?.intent === 'rename';
 
 /**
- * The part of the replicated state that remembers the outcome of every change. None is ever forgotten, because
- * a replica that is cut off can hold a copy of the request for any length of time. That includes denials,
- * since a copy might succeed later.
+ * The part of the replicated state that remembers the outcome of every change. None is ever forgotten,
+ * because a replica that is cut off can hold a copy of the request for any length of time. That includes
+ * denials, since a copy might succeed later.
  */
 export class ChangeOutcomes {
 	readonly #outcomes: Map<string, Slot | Denial>;

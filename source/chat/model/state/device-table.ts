@@ -36,8 +36,8 @@ export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: [
 
 /**
  * The part of the replicated state that maps devices to people. A person's id is the id of their first
- * device, unless that device was detached, and a device that is not linked is a person of its own. See "People
- * and their devices" in docs/chat-protocol.md.
+ * device, unless that device was detached, and a device that is not linked is a person of its own. See
+ * "People and their devices" in docs/chat-protocol.md.
  */
 export class DeviceTable {
 	readonly #entries = new Map<string, Entry>();
@@ -117,7 +117,9 @@ export class DeviceTable {
 		this.#entries.delete(person);
 	}
 
-	/** Gives each device of a person a new id as a person of its own, so that none becomes that person again. */
+	/**
+	 * Gives each device of a person a new id as a person of its own, so that none becomes that person again.
+	 */
 	detach(person: string): void {
 		for (const device of new Set([
 			this.#firstDeviceOf(person),

@@ -3,8 +3,9 @@ import {isCount} from '../../../common/checks.ts';
 import type {Host} from '../../../replication/index.ts';
 
 /**
- * The start of a cluster, either with an empty chat or with a restored one. Its random `id` tells the messages after
- * the position `after` from those that another cluster, even one with the same secret, has at the same positions.
+ * The start of a cluster, either with an empty chat or with a restored one. Its random `id` tells the
+ * messages after the position `after` from those that another cluster, even one with the same secret, has at
+ * the same positions.
  *
  * The state lists a chat's foundings, oldest first. Those before log version 21 were not logged.
  */
@@ -20,7 +21,10 @@ export const foundingsSchema = v.pipe(
 	v.readonly(),
 );
 
-/** Returns the id under which clients store positions: the id of the cluster's secret, and of its latest founding. */
+/**
+ * Returns the id under which clients store positions: the id of the cluster's secret, and of its latest
+ * founding.
+ */
 export const withFounding = (cluster: string, foundings: readonly LoggedFounding[]): string =>
 	foundings.length === 0 ? cluster : `${cluster}.${foundings.at(-1)!.id}`;
 

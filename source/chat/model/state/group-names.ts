@@ -1,4 +1,7 @@
-/** The names of private conversations, such as `@bob` and `@ann,bob`. See "Rooms and private messages" in docs/chat-protocol.md. */
+/**
+ * The names of private conversations, such as `@bob` and `@ann,bob`. See "Rooms and private messages" in
+ * docs/chat-protocol.md.
+ */
 
 import {nickPattern} from '../text/name-characters.ts';
 import {foldName} from './rooms.ts';
@@ -12,7 +15,9 @@ export const recipientPattern = new RegExp(
 	`^(?=.)(?:[0-9a-f]{32})?(?:,(?:[0-9a-f]{32})?){0,${maxPeople - 1}}$`,
 );
 
-/** Returns the names in a private room. Never fold a room first: the valid nick `ann🄂bob` folds to `ann1,bob`. */
+/**
+ * Returns the names in a private room. Never fold a room first: the valid nick `ann🄂bob` folds to `ann1,bob`.
+ */
 export const namesOf = (room: string): string[] => room.slice(1).split(',');
 
 /** Whether a room is private and has more than one name. */
@@ -23,9 +28,9 @@ export const privateRoom = (names: readonly string[]): string =>
 	`@${[...new Set(names.map(toAddress))].sort().join(',')}`;
 
 /**
- * Folds a nick. The result is also its address, so a nick that would no longer be valid, such as `İpek` or `½`, has only
- * its ASCII letters lowercased. So has one that would gain its first mark, such as `คำ`, whose conversation is stored
- * under a name from before marks were valid.
+ * Folds a nick. The result is also its address, so a nick that would no longer be valid, such as `İpek` or
+ * `½`, has only its ASCII letters lowercased. So has one that would gain its first mark, such as `คำ`, whose
+ * conversation is stored under a name from before marks were valid.
  */
 function toAddress(nick: string): string {
 	const folded = foldName(nick);
@@ -42,15 +47,18 @@ export const isGroup = ({target}: {readonly target?: Target | undefined}): boole
 /** A name in a private room, and the id of its person. */
 export type Recipient = {readonly name: string; readonly person: string};
 
-/** Pairs the names in a private message with its readers. The author is among them only in a note to themselves. */
+/**
+ * Pairs the names in a private message with its readers. The author is among them only in a note to
+ * themselves.
+ */
 export function recipientsIn({room = '@', readers = []}: Pick<Target, 'room' | 'readers'>): Recipient[] {
 	const names = namesOf(room);
 	return readers.slice(-names.length).map((person, index) => ({name: names[index]!, person}));
 }
 
 /**
- * Returns 24 hex digits that identify a group whatever its people are called. They grant nothing, and browsers have no
- * synchronous SHA-256, so they are the start of a 128-bit FNV-1a hash.
+ * Returns 24 hex digits that identify a group whatever its people are called. They grant nothing, and
+ * browsers have no synchronous SHA-256, so they are the start of a 128-bit FNV-1a hash.
  */
 export function groupKey(readers: readonly string[]): string {
 	let hash = 0x6c62272e07bb014262b821756295c58dn;

@@ -37,11 +37,16 @@ export type LogLine =
 	| (LineHead & {readonly endSession: string})
 	/** Uses up the sequence number of a message with an invalid target, so duplicates are declined too. */
 	| (LineHead & {readonly declined: Declined})
-	/** Evicts these clients' sessions. This is logged because the session limit is a setting that may change. */
+	/**
+	 * Evicts these clients' sessions. This is logged because the session limit is a setting that may change.
+	 */
 	| (LineHead & {readonly evicted: readonly string[]})
 	/** Sets the voters for the following slots. */
 	| (LineHead & Configuration)
-	/** Raises the log version; see `LogVersion`. A cluster's first such line also has the id of its `LoggedFounding`. */
+	/**
+	 * Raises the log version; see `LogVersion`. A cluster's first such line also has the id of its
+	 * `LoggedFounding`.
+	 */
 	| (LineHead & {readonly logVersion: number; readonly founding?: string})
 	/** Replaces the state, to start a trimmed log or to continue a log in a restored cluster. */
 	| (LineHead & {readonly state: StateContent})
@@ -75,7 +80,9 @@ export function kindOf(line: LogLine): LineKind {
 	return lineKinds.find(kind => kind in line)!;
 }
 
-/** Encodes a line, including its newline. The bytes are hashed, so they must be identical on every replica. */
+/**
+ * Encodes a line, including its newline. The bytes are hashed, so they must be identical on every replica.
+ */
 export function encodeLogLine(line: LogLine): string {
 	if ('text' in line) return encodeChatMessage(line);
 	if ('state' in line) return `${encodeVisibly({...line, state: encodeState(line.state)})}\n`;

@@ -11,8 +11,9 @@ import type {Writer} from './session-table.ts';
 import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './types.ts';
 
 /**
- * How many guests are remembered. Beyond this, those with the fewest messages are evicted first, and lose their
- * names and linked devices. Identities cost nothing in an open chat, so a single network can fill the table.
+ * How many guests are remembered. Beyond this, those with the fewest messages are evicted first, and lose
+ * their names and linked devices. Identities cost nothing in an open chat, so a single network can fill the
+ * table.
  */
 export const maxGuests = 5000;
 /** How many of the most recent guests are exempt from eviction, since everyone starts with no messages. */
@@ -199,8 +200,8 @@ export class Members {
 	}
 
 	/**
-	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode form.
-	 * This depends on the version of Unicode, so it must not be used while applying a slot.
+	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode
+	 * form. This depends on the version of Unicode, so it must not be used while applying a slot.
 	 */
 	spelledLike(nick: string): readonly Name[] {
 		const names = this.#names.spelledLike(nick);
@@ -283,7 +284,9 @@ export class Members {
 		if (this.#denials.size > maxDenials) this.#denials.delete(firstKey(this.#denials));
 	}
 
-	/** Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name. */
+	/**
+	 * Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name.
+	 */
 	open(opener: Opener, nick: string, time: number): Denial | undefined {
 		const asker = this.#askerOf(opener);
 		const name = this.statusOf(opener.nameKey, this.personOf(opener.device), time);
@@ -305,7 +308,8 @@ export class Members {
 		if (this.#hasTwin(claimed, time)) return 'nameTaken';
 		if (grant.effect === 'redeem') {
 			const {invitation} = grant;
-			// If the clock was set back, the name may have been claimed while its invitation seemed to have expired.
+			// If the clock was set back, the name may have been claimed while its invitation seemed to have
+			// expired.
 			if ((this.ownerOf(invitation.name.key) ?? person) !== person) return 'nameTaken';
 			this.#invitations.redeem(invitation, person);
 			if (invitation.access === 'gateway') this.#gateways.add(person);
@@ -535,7 +539,9 @@ export class Members {
 		if (this.#guests.size > maxGuests) this.#forget(this.#quietestGuest());
 	}
 
-	/** Returns the guest to evict: the one with the fewest messages, and among those the least recently seen. */
+	/**
+	 * Returns the guest to evict: the one with the fewest messages, and among those the least recently seen.
+	 */
 	#quietestGuest(): string {
 		let quietest = firstKey(this.#guests);
 		let fewest = regularMessages;

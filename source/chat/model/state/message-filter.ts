@@ -34,8 +34,8 @@ export type MessageFilter = Period &
 		/** Also selects the edits whose room and text pass, since they may change messages outside the range. */
 		readonly withEdits?: boolean;
 		/**
-		 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the messages
-		 * that were posted under it.
+		 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the
+		 * messages that were posted under it.
 		 */
 		readonly from?: string;
 	};
@@ -90,7 +90,8 @@ export function createTest(filter: ResolvedFilter): MessageTest {
 
 /**
  * Returns a test that the latest edit of a message passes if the edited message passes the filter. An edit
- * has the room and the author of its message, but has its own time, and may have been posted under another nick.
+ * has the room and the author of its message, but has its own time, and may have been posted under another
+ * nick.
  */
 export function createEditTest(filter: ResolvedFilter): MessageTest {
 	const passes = createTextTest(filter);
@@ -113,8 +114,9 @@ export type SectionContents = {
 export type SectionTest = (contents: SectionContents, end: number) => boolean;
 
 /**
- * Returns a test that a section passes if one of its messages may pass the filter. A private audience counts only if
- * `mayRead` accepts its readers, so that the time of a read does not tell with whom other people talk.
+ * Returns a test that a section passes if one of its messages may pass the filter. A private audience counts
+ * only if `mayRead` accepts its readers, so that the time of a read does not tell with whom other people
+ * talk.
  */
 export function createSectionTest(
 	filter: MessageFilter,
@@ -147,7 +149,9 @@ export type Prefilter = ReadonlyArray<{
 /** The maximum number of search texts in a prefilter. Beyond it, every line is decoded instead. */
 const maxTexts = 20;
 
-/** Returns undefined if all lines may pass the filter. Decoding every line instead would be ten times slower. */
+/**
+ * Returns undefined if all lines may pass the filter. Decoding every line instead would be ten times slower.
+ */
 export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
 	const {any, author, from, room, text} = filter;
 	if (!any && room === undefined && text === undefined && from === undefined) return undefined;
@@ -172,8 +176,9 @@ export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
 }
 
 /**
- * Returns a lookahead that rules out the texts without `@` and `:` in a search for mentions, several times faster
- * than a `WordScanner`. The other forms of these signs begin with the bytes E2 or EF, and a backslash may hide a quote.
+ * Returns a lookahead that rules out the texts without `@` and `:` in a search for mentions, several times
+ * faster than a `WordScanner`. The other forms of these signs begin with the bytes E2 or EF, and a backslash
+ * may hide a quote.
  */
 const signPattern = (words: readonly string[]): string =>
 	/[@:]/.test(words.join('')) ? '(?![^"@:\\\\\\xe2\\xef]*")' : '';
@@ -191,7 +196,10 @@ const bytesPattern = (text: string): string =>
 		.toString('latin1')
 		.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
-/** Returns the start and the end of each line in `bytes` that the prefilter selects, by the position in that line. */
+/**
+ * Returns the start and the end of each line in `bytes` that the prefilter selects, by the position in that
+ * line.
+ */
 export function findCandidates(
 	bytes: Buffer,
 	prefilter: Prefilter,

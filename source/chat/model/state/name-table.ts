@@ -31,8 +31,8 @@ export type NameTableState = {
 	/** The names of revoked people, which belong to nobody until an invitation reissues them. */
 	readonly retired: readonly Name[];
 	/**
-	 * The keys and spellings that somebody has used and no longer owns. Absent if they are unknown, because there were
-	 * too many, or because 5e70627a has restored the chat. They never affect how a slot is applied.
+	 * The keys and spellings that somebody has used and no longer owns. Absent if they are unknown, because
+	 * there were too many, or because 5e70627a has restored the chat. They never affect how a slot is applied.
 	 */
 	readonly givenUp?: readonly string[];
 	/**
@@ -40,7 +40,10 @@ export type NameTableState = {
 	 * them. They never affect how a slot is applied either.
 	 */
 	readonly formerOwners?: ReadonlyArray<readonly [spelling: string, person: string]>;
-	/** The contacts in the messages that a restore has dropped, if any. They never affect how a slot is applied either. */
+	/**
+	 * The contacts in the messages that a restore has dropped, if any. They never affect how a slot is applied
+	 * either.
+	 */
 	readonly droppedContacts?: readonly Contact[];
 };
 
@@ -113,7 +116,10 @@ export class NameTable {
 		return this.#formerOwners.flatMap(([spelling, person]) => (spelling === wanted ? person : []));
 	}
 
-	/** Returns everybody's dropped contacts with a nick, with the other nicks of its owner, and with its former owners. */
+	/**
+	 * Returns everybody's dropped contacts with a nick, with the other nicks of its owner, and with its former
+	 * owners.
+	 */
 	droppedContactsOf(nick: string): readonly Contact[] {
 		const owned = this.spelledLike(nick).flatMap(({key}) => this.namesOf(this.ownerOf(key) ?? ''));
 		const names = new Set([foldName(nick), ...owned.map(spellingOf)]);

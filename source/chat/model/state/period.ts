@@ -1,8 +1,8 @@
 import type {ChatMessage} from './types.ts';
 
 /**
- * The times from `since` up to, but not including, `until`, in Unix milliseconds. Timestamps can go backwards, so a period
- * is not a range of positions, and each message must be tested.
+ * The times from `since` up to, but not including, `until`, in Unix milliseconds. Timestamps can go
+ * backwards, so a period is not a range of positions, and each message must be tested.
  */
 export type Period = {readonly since?: number; readonly until?: number};
 
@@ -19,7 +19,10 @@ export const isInPeriod = (
 /** The earliest and the latest time in some lines of chat.jsonl. It is empty if they have none. */
 export type TimeSpan = readonly [] | readonly [earliest: number, latest: number];
 
-/** Returns `span`, widened by the times in these lines. No text can imitate a time, because its quotes are escaped. */
+/**
+ * Returns `span`, widened by the times in these lines. No text can imitate a time, because its quotes are
+ * escaped.
+ */
 export function timeSpanOf(lines: string, span: TimeSpan = []): TimeSpan {
 	let [earliest = Number.POSITIVE_INFINITY, latest = Number.NEGATIVE_INFINITY] = span;
 	let previous = '';

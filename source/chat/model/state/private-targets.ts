@@ -24,8 +24,9 @@ export function addressedTo(
 }
 
 /**
- * Returns the target to log a new private message with, or why it is declined. The replica that added the readers may
- * not have known yet which person the sender's device belongs to, or that a name has changed hands.
+ * Returns the target to log a new private message with, or why it is declined. The replica that added the
+ * readers may not have known yet which person the sender's device belongs to, or that a name has changed
+ * hands.
  */
 export function resolvePrivate(
 	requested: RequestTarget,
@@ -63,7 +64,10 @@ export function objectionToReference(
 	return gone && objectTo(gone.name, 'nameUnknown', recipients);
 }
 
-/** Returns a test of whether a person owns the request's name at an index, and is the one whom the sender means by it. */
+/**
+ * Returns a test of whether a person owns the request's name at an index, and is the one whom the sender
+ * means by it.
+ */
 function createMeaningTest(
 	{nameKey, recipient}: RequestTarget,
 	members: Owners,

@@ -3,8 +3,8 @@ import type {Slot} from '../../../consensus/index.ts';
 import type {ChatMessage} from './types.ts';
 
 /**
- * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.jsonl before
- * erasing the texts, or receives it from a peer along with the lines.
+ * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.jsonl
+ * before erasing the texts, or receives it from a peer along with the lines.
  */
 export type RedactedSlot = {
 	readonly slot: Slot;
@@ -19,8 +19,8 @@ export type RedactedSlot = {
 export type RedactedSlots = ReadonlyMap<Slot, RedactedSlot>;
 
 /**
- * Returns a message with an empty text if its line has been overwritten. A replica that fetches a log gets such
- * lines before it gets their deletions.
+ * Returns a message with an empty text if its line has been overwritten. A replica that fetches a log gets
+ * such lines before it gets their deletions.
  */
 export const withoutBlanks = (message: ChatMessage, redacted: Pick<RedactedSlots, 'has'>): ChatMessage =>
 	redacted.has(message.slot) && /^ +$/.test(message.text) ? {...message, text: ''} : message;

@@ -122,7 +122,9 @@ export class ReplicatedState {
 		return this.#hashes.at(slot);
 	}
 
-	/** Returns who opened the session of a message; undefined if that session has expired or is not known yet. */
+	/**
+	 * Returns who opened the session of a message; undefined if that session has expired or is not known yet.
+	 */
 	writerOf({client, nick, session}: Pick<MessageRequest, 'client' | 'nick' | 'session'>): Writer | undefined {
 		const known = this.#sessions.get(client);
 		return known?.session === session && known.nick === nick ? known.writer : undefined;
@@ -309,7 +311,9 @@ export class ReplicatedState {
 		return objectionToReference(requested, target, this.members) ?? target;
 	}
 
-	/** Applies one log line. All state changes go through here, except for the evictions that `apply` chooses. */
+	/**
+	 * Applies one log line. All state changes go through here, except for the evictions that `apply` chooses.
+	 */
 	#change(line: LogLine): void {
 		if ('text' in line) this.#addMessage(line);
 		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);
@@ -420,7 +424,8 @@ export class ReplicatedState {
 		this.members = new Members(members);
 		this.replicas = new ReplicaList(replicas);
 		this.#changes = new ChangeOutcomes(content.changes);
-		// State lines before this log version list nobody as revoked, so keep those whom earlier lines have revoked.
+		// State lines before this log version list nobody as revoked, so keep those whom earlier lines have
+		// revoked.
 		if (content.logVersion.version >= lastingChangesLogVersion) this.#revoked.clear();
 		for (const person of content.revoked) this.#revoked.add(person);
 		this.logVersion = content.logVersion;

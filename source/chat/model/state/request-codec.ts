@@ -54,7 +54,9 @@ export const normalizeRequest = (request: SessionlessRequest): SessionlessReques
 /** Returns the target exactly as other replicas will decode it. Throws if it is invalid. */
 export const createTarget = (target: RequestTarget): RequestTarget => v.parse(targetSchema, target);
 
-/** The last decoded room target. Consecutive messages in one room share this object, saving memory and time. */
+/**
+ * The last decoded room target. Consecutive messages in one room share this object, saving memory and time.
+ */
 let latestRoom: Target & {readonly room: string} = {room: ''};
 
 /** Decodes an untrusted message target. Returns undefined if it is invalid or empty. */
@@ -99,7 +101,10 @@ function decodeWith<T>(schema: v.GenericSchema<unknown, T>, data: unknown): T | 
 	return result.success ? result.output : undefined;
 }
 
-/** Decodes a request from a client, checking only its shape. `clients` maps indexes to the attached client ids. */
+/**
+ * Decodes a request from a client, checking only its shape. `clients` maps indexes to the attached client
+ * ids.
+ */
 export function decodeClientRequest(
 	data: unknown,
 	clients: ReadonlyMap<unknown, string>,

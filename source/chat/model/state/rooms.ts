@@ -4,7 +4,9 @@ import type {ChatMessage, Destination, Target} from './types.ts';
 export const mainRoom = '#main';
 /** The pseudo-room that selects private messages in a filter. */
 export const privately = '@';
-/** The room for load-test messages, of which there may be millions. Subscribers receive them only on request. */
+/**
+ * The room for load-test messages, of which there may be millions. Subscribers receive them only on request.
+ */
 export const loadRoom = '#load';
 /** The name after an `@` that addresses a whole room, folded by `foldCase`. Nobody can claim it as a nick. */
 export const everybody = 'all';
@@ -42,7 +44,9 @@ export type Room = {
 	readonly position?: number;
 };
 
-/** Maximum number of rooms. Beyond it, the least recently used room (never #main) is evicted with its topic. */
+/**
+ * Maximum number of rooms. Beyond it, the least recently used room (never #main) is evicted with its topic.
+ */
 const maxRooms = 500;
 
 /** The part of the replicated state that tracks rooms and their topics. */

@@ -36,7 +36,9 @@ export type SessionState = {
 
 export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};
 
-/** Returns a session's eviction group. Non-regulars share one group, because identities are free to create. */
+/**
+ * Returns a session's eviction group. Non-regulars share one group, because identities are free to create.
+ */
 const groupOf = (session: SessionEntry): string => (session.isRegular ? authorOf(session) : '');
 
 type Entry = {
@@ -148,7 +150,10 @@ export class SessionTable {
 		this.#largestSize = Math.max(this.#largestSize, size);
 	}
 
-	/** Returns the sessions, smallest group first. Replaying them through `use` restores the same eviction order. */
+	/**
+	 * Returns the sessions, smallest group first. Replaying them through `use` restores the same eviction
+	 * order.
+	 */
 	state(): SessionState[] {
 		const sizes = [...this.#groupsBySize].sort(([one], [other]) => one - other);
 		const states: SessionState[] = [];

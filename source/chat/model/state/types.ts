@@ -106,7 +106,8 @@ export type Target = {
 	 */
 	readonly recipient?: string;
 	/**
-	 * The ids of the people who may read a private message: its author, and then those whom `room` names, in order.
+	 * The ids of the people who may read a private message: its author, and then those whom `room` names, in
+	 * order.
 	 */
 	readonly readers?: readonly string[];
 	/**
@@ -124,7 +125,9 @@ export type Target = {
 
 /** A target as it is replicated. */
 export type RequestTarget = Target & {
-	/** The key of the name in a room such as `@bob`. Several names have a list, since a key may contain a comma. */
+	/**
+	 * The key of the name in a room such as `@bob`. Several names have a list, since a key may contain a comma.
+	 */
 	readonly nameKey?: string | readonly string[];
 	/** Set in a reference from a connection that has opted in to groups. */
 	readonly withGroups?: true;
@@ -200,7 +203,9 @@ export type Invite = {
 	readonly reissues?: true;
 };
 
-/** Removes the owner of the request's `nick`, retires their names, and cancels the invitations for that name. */
+/**
+ * Removes the owner of the request's `nick`, retires their names, and cancels the invitations for that name.
+ */
 type Revoke = {readonly type: 'revoke'};
 
 /** Erases the text of a message from all logs. The redaction is attributed to the request's `nick`. */
@@ -216,7 +221,9 @@ export type ChangeReplicas = {
 /** A change to the sender's own devices, which does not require the cluster secret. */
 export type DeviceChange = MakeLink | AddDevice | RemoveDevice;
 
-/** Creates a link, an invitation for the sender's next device. `invitation` is the hash of its secret word. */
+/**
+ * Creates a link, an invitation for the sender's next device. `invitation` is the hash of its secret word.
+ */
 export type MakeLink = {readonly type: 'link'; readonly invitation: string};
 
 /** Redeems the link in the sender's credentials. `name` identifies the new device in lists. */
@@ -356,9 +363,13 @@ type Outcome =
 			readonly sequence: 0;
 			readonly denial: Denial;
 	  }
-	/** The message has an invalid target, and has only used up its sequence number. For `name`, see `Objection`. */
+	/**
+	 * The message has an invalid target, and has only used up its sequence number. For `name`, see `Objection`.
+	 */
 	| {readonly status: 'declined'; readonly denial: Denial; readonly name?: string}
-	/** The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier. */
+	/**
+	 * The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier.
+	 */
 	| {readonly status: 'expired'; readonly unknownThrough: Slot}
 	/**
 	 * The request refers to a message that its replica did not have yet. It was not applied, and can be sent

@@ -1,14 +1,17 @@
 /**
  * Rules out texts that lack the words of a search, without decoding or normalizing them.
  *
- * It compares skeletons: `searchable` forms that are decomposed and have no marks. Unlike its `searchable` form,
- * the skeleton of a text is that of its characters in a row, because composition and reordering leave no trace
- * in it. So a table can translate one character at a time, in any script, and a text that contains a word
- * always contains the word's skeleton.
+ * It compares skeletons: `searchable` forms that are decomposed and have no marks. Unlike its `searchable`
+ * form, the skeleton of a text is that of its characters in a row, because composition and reordering leave
+ * no trace in it. So a table can translate one character at a time, in any script, and a text that contains a
+ * word always contains the word's skeleton.
  */
 import {searchable} from '../text/searchable.ts';
 
-/** Letters are hashed to this many bits, so that three fit into a small integer. A collision only adds a candidate. */
+/**
+ * Letters are hashed to this many bits, so that three fit into a small integer. A collision only adds a
+ * candidate.
+ */
 const letterBits = 10;
 const letterMask = (1 << letterBits) - 1;
 /** Enough for a Hangul syllable. */
@@ -59,8 +62,8 @@ export class WordScanner {
 	}
 
 	/**
-	 * Whether the JSON string whose content begins at `start` may contain all the words. Also true if the string
-	 * is malformed.
+	 * Whether the JSON string whose content begins at `start` may contain all the words. Also true if the
+	 * string is malformed.
 	 */
 	mayMatch(bytes: Buffer, start: number): boolean {
 		const offsets = this.#offsets;

@@ -52,7 +52,8 @@ export function addressesRoom(message: ChatMessage): boolean {
 	if (isPrivate(message) || message.target?.isTopic) return false;
 	if (!foldCase(message.text).includes(`@${everybody}`) || !addressedNicks(message).has(everybody))
 		return false;
-	// It disturbs many, so it does not count in a quotation, an untidy code block, or an address without a scheme.
+	// It disturbs many, so it does not count in a quotation, an untidy code block, or an address without a
+	// scheme.
 	const own = message.text
 		.replace(/```[\s\S]*?(?:```|(?![\s\S]))|^ {0,3}>+ .*/gm, ' ')
 		.replace(/\S+/g, word => (/^[^@/]*\.[^@/.]*\//.test(word) ? '' : word));

@@ -6,7 +6,10 @@ const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLen
 
 /** Matches the password that `invite --irc` prints. */
 export const ircPassword = /invitation-[a-z2-7]{32}(?![a-z\d])/;
-/** Matches the start of a line from `invite` or `link`, whose rest may be missing, and an invitation's IRC password. */
+/**
+ * Matches the start of a line from `invite` or `link`, whose rest may be missing, and an invitation's IRC
+ * password.
+ */
 const invitation = new RegExp(`paxos-\\s*chat-\\s*\\d+-\\s*${data(40)}|${ircPassword.source}`);
 const leadingData = new RegExp(`^${data(20)}`);
 /** Matches the start of a line from `ticket`. */
@@ -47,18 +50,23 @@ const credentials: readonly Credential[] = [
 	},
 ];
 
-/** Returns why a text must not be published if it contains an invitation or a ticket, and otherwise undefined. */
+/**
+ * Returns why a text must not be published if it contains an invitation or a ticket, and otherwise undefined.
+ */
 export const credentialRefusal = (text: string): string | undefined =>
 	credentials.find(({isIn}) => isIn(text))?.refusal;
 
 /**
- * Finds invitations and tickets in a writer's consecutive messages. IRC clients, mail programs and the chat's own screen
- * split long texts, and the secret may be in a later part, which has no prefix.
+ * Finds invitations and tickets in a writer's consecutive messages. IRC clients, mail programs and the chat's
+ * own screen split long texts, and the secret may be in a later part, which has no prefix.
  */
 export class CredentialFinder {
 	#previous = '';
 
-	/** Returns why the next message is refused if it contains such a line or continues one, and otherwise undefined. */
+	/**
+	 * Returns why the next message is refused if it contains such a line or continues one, and otherwise
+	 * undefined.
+	 */
 	check(text: string, isPrivate: boolean): string | undefined {
 		// Each line of a quotation starts with a mark.
 		const trimmed = text.replace(/^[^\w-]+/, '').trimEnd();

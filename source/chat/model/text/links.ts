@@ -25,8 +25,9 @@ export function findLinks(line: string): readonly LinkRange[] {
 }
 
 /**
- * Works around linkify-it, preserving offsets. It finds no URL directly after a backtick. It also matches an `xn--`
- * label in two ways, and tries all combinations before it rejects a host name, which takes exponential time.
+ * Works around linkify-it, preserving offsets. It finds no URL directly after a backtick. It also matches an
+ * `xn--` label in two ways, and tries all combinations before it rejects a host name, which takes exponential
+ * time.
  */
 const maskForLinkify = (line: string): string => line.replace(/`(?=http)/gi, ' ').replace(/xn--/gi, 'xx--');
 

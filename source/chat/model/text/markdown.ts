@@ -21,7 +21,9 @@ export type MarkdownLine = {
  */
 const fencePattern = /^ {0,3}(`{3,10})([\w+#.-]{0,20})\s*$/;
 
-/** Splits a message into lines and finds its code blocks. An unclosed one runs to the end, as in CommonMark. */
+/**
+ * Splits a message into lines and finds its code blocks. An unclosed one runs to the end, as in CommonMark.
+ */
 export function parseLines(message: string): readonly MarkdownLine[] {
 	let open: {readonly fence: string; readonly ticks: string} | null = null;
 	return message.split('\n').map(text => {
@@ -41,7 +43,10 @@ export function parseLines(message: string): readonly MarkdownLine[] {
 export const linesWithoutFences = (message: string): readonly string[] =>
 	parseLines(message).flatMap(({kind, text}) => (kind === 'prose' || kind === 'code' ? text : []));
 
-/** Lines with more delimiters than this are left unformatted, because parsing nested ones takes superlinear time. */
+/**
+ * Lines with more delimiters than this are left unformatted, because parsing nested ones takes superlinear
+ * time.
+ */
 const maxDelimiters = 120;
 
 /**

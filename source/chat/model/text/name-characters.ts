@@ -1,6 +1,7 @@
 /**
- * The characters of nicks and room names: visible letters, digits, `_` and `-`, and marks in the scripts that cannot
- * be written without them. Names are checked on receipt and never while a slot is applied, so these rules may grow.
+ * The characters of nicks and room names: visible letters, digits, `_` and `-`, and marks in the scripts that
+ * cannot be written without them. Names are checked on receipt and never while a slot is applied, so these
+ * rules may grow.
  */
 
 import {lazy} from '../../../common/lazy.ts';
@@ -43,8 +44,9 @@ export const maxNickLength = 16;
 export type Pattern = Pick<RegExp, 'test'>;
 
 /**
- * Returns a pattern for `start`, followed by a name of up to `maxLength` code points. A name in ASCII is accepted
- * without the full pattern, which takes milliseconds to build. `asciiStart` is `start` for such a name.
+ * Returns a pattern for `start`, followed by a name of up to `maxLength` code points. A name in ASCII is
+ * accepted without the full pattern, which takes milliseconds to build. `asciiStart` is `start` for such a
+ * name.
  */
 export function namePattern(maxLength: number, start: string, asciiStart = start): Pattern {
 	const ascii = new RegExp(`^${asciiStart}[\\w-]{1,${maxLength}}$`);
@@ -54,7 +56,9 @@ export function namePattern(maxLength: number, start: string, asciiStart = start
 
 export const nickPattern = namePattern(maxNickLength, '(?=.*[\\p{L}\\p{N}])', '(?=.*[A-Za-z0-9])');
 
-/** Describes `namePattern` for error messages, including the first character of `name` that breaks the rule. */
+/**
+ * Describes `namePattern` for error messages, including the first character of `name` that breaks the rule.
+ */
 export function nameRule(maxLength: number, name: string): string {
 	const rule = `1 to ${maxLength} letters, digits, _ or -`;
 	// Nobody means such a name, and scanning it would take time.

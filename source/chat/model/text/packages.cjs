@@ -1,6 +1,7 @@
 /**
- * Lazily loads the packages that format, measure and compare text, which saves 50 ms at startup. Their callers are synchronous,
- * so `import()` cannot be used. This file is CommonJS because bundlers follow only a real `require`.
+ * Lazily loads the packages that format, measure and compare text, which saves 50 ms at startup. Their
+ * callers are synchronous, so `import()` cannot be used. This file is CommonJS because bundlers follow only a
+ * real `require`.
  */
 
 /** @returns {typeof import('marked').Lexer} */

@@ -16,8 +16,8 @@ const separator = /[^\w-]/g;
 const brokenPrefix = new RegExp([...'paxos-chat-'].join(`${separator.source}*`));
 
 /**
- * Returns the parts of a text that start like a token of this kind, in any version. Quotes, line breaks and whatever
- * else is not base64url are dropped, so the words that follow a token remain attached to it.
+ * Returns the parts of a text that start like a token of this kind, in any version. Quotes, line breaks and
+ * whatever else is not base64url are dropped, so the words that follow a token remain attached to it.
  */
 export const candidatesIn = (text: string, kind: TokenKind): readonly string[] =>
 	(brokenPrefix.test(text) ? text : '')
@@ -26,9 +26,9 @@ export const candidatesIn = (text: string, kind: TokenKind): readonly string[] =
 		.filter(part => anyPrefix.test(part) && part.startsWith('paxos-chat-SECRET-') === (kind === 'ticket'));
 
 /**
- * Returns the content of the one token in a text that starts with `prefix`. `unpack` gets what follows the prefix,
- * finds the token's end by itself, and returns undefined unless the checksum matches. Throws a UserError, which never
- * quotes the text.
+ * Returns the content of the one token in a text that starts with `prefix`. `unpack` gets what follows the
+ * prefix, finds the token's end by itself, and returns undefined unless the checksum matches. Throws a
+ * UserError, which never quotes the text.
  */
 export function findToken(
 	text: string,
@@ -55,8 +55,8 @@ export const incompleteToken = (kind: TokenKind): UsageError =>
 	new UsageError(`this ${kind} is incomplete or mistyped: copy the whole line`);
 
 /**
- * Whether a text has a token that `findToken` could accept, however it is wrapped or quoted. It does not decompress,
- * because browsers run it too.
+ * Whether a text has a token that `findToken` could accept, however it is wrapped or quoted. It does not
+ * decompress, because browsers run it too.
  */
 export const holdsToken = (text: string, kind: TokenKind): boolean =>
 	wrappedWord.test(text) &&
@@ -72,7 +72,10 @@ const startsLike: Readonly<Record<TokenKind, (data: string) => boolean>> = {
 	ticket: data => /^eN.{20}/.test(data),
 };
 
-/** Whether base64url data starts with some bytes and their CRC-32. Unlike zlib's function, it tries each length at once. */
+/**
+ * Whether base64url data starts with some bytes and their CRC-32. Unlike zlib's function, it tries each
+ * length at once.
+ */
 function hasChecksum(data: string): boolean {
 	const base64 = data.replaceAll('-', '+').replaceAll('_', '/');
 	const bytes = Uint8Array.from(atob(base64.padEnd(Math.ceil(data.length / 4) * 4, 'A')), byte =>

@@ -1,7 +1,10 @@
 /** Printable ASCII, and the usual letters of Latin-1, Cyrillic, Hebrew, Arabic and CJK. */
 const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
 const simplePunctuation = '«»–—‘’“”、。';
-/** The characters that `foldCase` only lowercases, and that never combine with each other, for a character class. */
+/**
+ * The characters that `foldCase` only lowercases, and that never combine with each other, for a character
+ * class.
+ */
 export const simpleCharacters = simpleLetters + simplePunctuation;
 
 const simpleText = new RegExp(`^[${simpleCharacters}]*(?: [${simpleCharacters}]+)* ?$`);

@@ -4,9 +4,10 @@ import {type MarkdownLine, parseLines} from './markdown.ts';
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 
 /**
- * Splits a text into messages of at most 4,096 bytes: between lines if possible, otherwise between words or graphemes.
- * A part that starts inside a code block repeats the opening fence, and the blank parts of a long text are dropped. With
- * `isCode`, each part is a code block of its own, whose fences no line of the text can close.
+ * Splits a text into messages of at most 4,096 bytes: between lines if possible, otherwise between words or
+ * graphemes. A part that starts inside a code block repeats the opening fence, and the blank parts of a long
+ * text are dropped. With `isCode`, each part is a code block of its own, whose fences no line of the text can
+ * close.
  *
  * Submit the parts one by one, and stop at the first that is not `ok`.
  */
@@ -52,7 +53,9 @@ function joinIntoParts(lines: readonly MarkdownLine[], maxBytes: number): readon
 	return [...parts, part].map(each => each.replace(/\n$/, '')).filter(each => each.trim() !== '');
 }
 
-/** Segments a text in short windows, because the time that `Intl.Segmenter` takes grows faster than its input. */
+/**
+ * Segments a text in short windows, because the time that `Intl.Segmenter` takes grows faster than its input.
+ */
 function splitGraphemes(text: string): readonly string[] {
 	const segmenter = new Intl.Segmenter();
 	const graphemes: string[] = [];
@@ -61,7 +64,9 @@ function splitGraphemes(text: string): readonly string[] {
 	return graphemes;
 }
 
-/** Ways to split text, from coarse to fine: into words, graphemes, or code points if a grapheme is too long. */
+/**
+ * Ways to split text, from coarse to fine: into words, graphemes, or code points if a grapheme is too long.
+ */
 const splitters: ReadonlyArray<(text: string) => readonly string[]> = [
 	text => text.split(/(?<=\s)(?=\S)/),
 	splitGraphemes,

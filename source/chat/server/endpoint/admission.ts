@@ -20,7 +20,9 @@ export type Principal = {
 	readonly person: string;
 	/** Whether the principal has proved knowledge of the cluster secret. */
 	readonly isTrusted: boolean;
-	/** Set if the chat is open to the principal: to everybody, or to an account that the principal has proved. */
+	/**
+	 * Set if the chat is open to the principal: to everybody, or to an account that the principal has proved.
+	 */
 	readonly isChatOpen?: true;
 	/** Set if the person connects through an invited or trusted gateway; see `shareOf`. */
 	readonly isBehindGateway?: true;
@@ -36,7 +38,9 @@ export type Principal = {
 	readonly proof: string | null;
 };
 
-/** Whether the principal is trusted or an invited gateway, and may therefore multiplex any number of people. */
+/**
+ * Whether the principal is trusted or an invited gateway, and may therefore multiplex any number of people.
+ */
 export const mayMultiplex = ({isTrusted, person}: Principal, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 
@@ -85,7 +89,10 @@ export const isUnknownDevice = (refusal: unknown): boolean =>
 /** Authenticates connections, checks their rights, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
-	/** The pin of this replica's certificate. Signatures and proofs cover it, which binds them to the TLS server. */
+	/**
+	 * The pin of this replica's certificate. Signatures and proofs cover it, which binds them to the TLS
+	 * server.
+	 */
 	readonly #pin: string | undefined;
 
 	constructor(options: AdmissionOptions) {
@@ -93,7 +100,9 @@ export class Admission {
 		this.#pin = options.certificate && pinOf(options.certificate);
 	}
 
-	/** Authenticates the hello that answers `challenge`. Returns the principal, or the reason for refusing it. */
+	/**
+	 * Authenticates the hello that answers `challenge`. Returns the principal, or the reason for refusing it.
+	 */
 	identify(hello: EndpointHello | OtherHello, challenge: SentChallenge): Principal | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
@@ -143,7 +152,9 @@ export class Admission {
 			: {};
 	}
 
-	/** Whether the principal is unknown to this replica, which may just not have applied their invitation yet. */
+	/**
+	 * Whether the principal is unknown to this replica, which may just not have applied their invitation yet.
+	 */
 	#cannotJudge(principal: VerifiedDevice): boolean {
 		return isUnknownDevice(this.refusalOf(principal)) && !this.#options.isUpToDate();
 	}
@@ -182,8 +193,8 @@ export class Admission {
 	}
 
 	/**
-	 * Removes the devices that were removed or have lost access from `others`, and returns their ids. That includes
-	 * readers, because a gateway passes some texts between its users without asking a replica.
+	 * Removes the devices that were removed or have lost access from `others`, and returns their ids. That
+	 * includes readers, because a gateway passes some texts between its users without asking a replica.
 	 */
 	removeDenied(others: Map<string, Principal>): string[] {
 		const isDenied = (principal: Principal) =>
@@ -195,7 +206,9 @@ export class Admission {
 		return denied;
 	}
 
-	/** Looks the person up on every use, so that a removed device loses its rights as soon as the log says so. */
+	/**
+	 * Looks the person up on every use, so that a removed device loses its rights as soon as the log says so.
+	 */
 	#withPerson(principal: VerifiedDevice): Principal {
 		const {chat} = this.#options;
 		return {
@@ -219,8 +232,8 @@ export class Admission {
 	}
 
 	/**
-	 * Returns the reason the principal may not write now, or undefined if they may. The log cannot decide that alone,
-	 * because it knows only whether the chat was open when a session began.
+	 * Returns the reason the principal may not write now, or undefined if they may. The log cannot decide that
+	 * alone, because it knows only whether the chat was open when a session began.
 	 */
 	writeDenial(principal: Principal): Denial | undefined {
 		const refusal = this.refusalOf(principal);
@@ -242,7 +255,9 @@ export class Admission {
 		return denial ?? completeRequest(request, principal, chat(), principal.isChatOpen === true, newSalt);
 	}
 
-	/** Whether a request may redeem an invitation or a link, or follow one that has. The log then decides on it. */
+	/**
+	 * Whether a request may redeem an invitation or a link, or follow one that has. The log then decides on it.
+	 */
 	#isJoining({type}: ClientRequest, {invitation}: Principal): boolean {
 		if (type === 'message') return false;
 		const found = this.#options.chat().members.invitationOf(invitation);

@@ -4,7 +4,9 @@ import {clientDecoders} from '../../model/protocol/client-codec.ts';
 import type {Presence} from '../../model/protocol/events.ts';
 import {strangerPacketBytes} from '../../model/protocol/limits.ts';
 
-/** Decodes the presence list of one connection, which arrives whole or as changes. Its methods never throw. */
+/**
+ * Decodes the presence list of one connection, which arrives whole or as changes. Its methods never throw.
+ */
 export class AnnouncedPeople {
 	/** The list as it was sent, because decoding may drop entries. As JSON, its size in memory is known. */
 	#json = '[]';

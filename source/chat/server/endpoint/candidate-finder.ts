@@ -73,7 +73,8 @@ export class CandidateFinder {
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
 		const first = Math.max(after + 1, section.end - maxMessages);
 		const isInRange = (position: number) => position > after && position <= end;
-		// Without words to look for, the prefilter is nearly exact, and decoding its lines here would only repeat later work.
+		// Without words to look for, the prefilter is nearly exact, and decoding its lines here would only repeat
+		// later work.
 		if (this.#prefilter && !this.#searchesText)
 			return {
 				candidates: [...findCandidates(bytes, this.#prefilter).keys()].filter(isInRange),
@@ -97,7 +98,10 @@ export class CandidateFinder {
 		return {candidates: matches.filter(isInRange), distantEdits};
 	}
 
-	/** Returns the line's position if it passes the filter, and that of the message that it edits if that may pass. */
+	/**
+	 * Returns the line's position if it passes the filter, and that of the message that it edits if that may
+	 * pass.
+	 */
 	#matchesOf(line: ChatMessage): readonly number[] {
 		const reference = line.target?.reference;
 		const own = this.#passes(line) ? [line.position] : [];

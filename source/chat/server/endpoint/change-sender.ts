@@ -1,7 +1,10 @@
 import {type ChangingEvent, changeEvents, changesBetween} from '../../model/protocol/changes.ts';
 import type {PayloadOf} from './client-network.ts';
 
-/** How many earlier payloads one `send` compares with, which bounds its CPU time. Other receivers get it whole. */
+/**
+ * How many earlier payloads one `send` compares with, which bounds its CPU time. Other receivers get it
+ * whole.
+ */
 const maxComparisons = 16;
 
 /** A connection to a client or a peer. */
@@ -12,9 +15,9 @@ type Network<Event extends ChangingEvent, Id> = {
 };
 
 /**
- * Sends an event whole the first time, and then as the changes since the payload that each connection was last
- * sent, so a connection may be left out of any `send`. Payloads are plain JSON, are told apart by identity, and
- * must not be modified afterwards.
+ * Sends an event whole the first time, and then as the changes since the payload that each connection was
+ * last sent, so a connection may be left out of any `send`. Payloads are plain JSON, are told apart by
+ * identity, and must not be modified afterwards.
  */
 export class ChangeSender<Event extends ChangingEvent, Payload = PayloadOf<Event>, Id = string> {
 	readonly #event: Event;
@@ -27,7 +30,9 @@ export class ChangeSender<Event extends ChangingEvent, Payload = PayloadOf<Event
 		this.#network = network;
 	}
 
-	/** Sends the whole payload to a new connection. Unlike a broadcast, it counts toward the connection's quota. */
+	/**
+	 * Sends the whole payload to a new connection. Unlike a broadcast, it counts toward the connection's quota.
+	 */
 	greet(
 		receiver: Receiver<Id> & {readonly socket: {emit(event: Event, payload: Payload): void}},
 		payload: Payload,

@@ -108,7 +108,9 @@ export class ClientConnection implements ConnectionUsage {
 		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
 	}
 
-	/** Finds a person who uses this connection, either as its principal or as an additional user with access. */
+	/**
+	 * Finds a person who uses this connection, either as its principal or as an additional user with access.
+	 */
 	findPerson(person: string): Principal | undefined {
 		if (person !== '' && person === this.principal!.person) return this.principal!;
 		if (this.others.size === 0) return undefined;
@@ -118,7 +120,9 @@ export class ClientConnection implements ConnectionUsage {
 			.find(other => other && hasAccess(other));
 	}
 
-	/** Whether this connection may see a message. Even trusted connections see only their own private messages. */
+	/**
+	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
+	 */
 	mayRead({target}: ChatMessage): boolean {
 		return target?.readers === undefined || this.isAmong(target.readers);
 	}
@@ -136,7 +140,9 @@ export class ClientConnection implements ConnectionUsage {
 		this.socket.whenDrained(callback);
 	}
 
-	/** Call it right before the answer to a `subscribe` or a `read`, so that the client can time its link alone. */
+	/**
+	 * Call it right before the answer to a `subscribe` or a `read`, so that the client can time its link alone.
+	 */
 	announcePage(messages: readonly ChatMessage[]): void {
 		if (estimatePageBytes(messages) >= minPageBytes) this.socket.emit('pageFollows', {});
 	}

@@ -101,7 +101,9 @@ type EventHandler = (
 ) => 'unexpected' | 'malformed' | undefined;
 const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
 
-/** Creates a handler for an event that only `roles` may send. A payload that `decode` rejects is malformed. */
+/**
+ * Creates a handler for an event that only `roles` may send. A payload that `decode` rejects is malformed.
+ */
 function createEventHandler<Event>(
 	roles: ReadonlyArray<ClientConnection['role']>,
 	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
@@ -118,7 +120,8 @@ function createEventHandler<Event>(
 
 /**
  * Serves clients, monitors and administrators. All input is untrusted: events are validated
- * by `../../model/protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
+ * by `../../model/protocol/client-codec.ts`, invalid input never throws, and all per-connection state is
+ * bounded.
  *
  * A connection is in `#connections` from its challenge until it disconnects, and gets its principal and its
  * role with the welcome. Between calls:
@@ -340,11 +343,14 @@ export class ClientEndpoint {
 		if (!this.#isClosed) this.#enforceRemovals();
 	}
 
-	/** Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log. */
+	/**
+	 * Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log.
+	 */
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (this.#isClosed) return;
 		this.#enforceRemovals();
-		// A client recognizes its private messages and mentions by its nicks, so it must learn of a new one first.
+		// A client recognizes its private messages and mentions by its nicks, so it must learn of a new one
+		// first.
 		this.#profiles.publishProfiles(this.#connections);
 		this.#profiles.publishRoster(this.#connections, this.#options.host.clock.now());
 		this.#subscriptions.publish(messages);
@@ -494,8 +500,8 @@ export class ClientEndpoint {
 	}
 
 	/**
-	 * Tells a client which person a key acts as. Withheld pages go first, because a gateway relies on every page after a
-	 * login to include that person's private messages.
+	 * Tells a client which person a key acts as. Withheld pages go first, because a gateway relies on every
+	 * page after a login to include that person's private messages.
 	 */
 	#introduce(connection: ClientConnection, principal: Principal): void {
 		this.#subscriptions.flush(connection);

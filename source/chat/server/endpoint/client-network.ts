@@ -8,7 +8,9 @@ export type PayloadOf<Event extends keyof ServerToClient> = Parameters<ServerToC
  * replica sends to rooms of connections. Production uses `SocketClientNetwork`; the simulator has its own.
  */
 export type ClientNetwork = {
-	/** Starts to accept connections. Handshakes and the parsing of untrusted input take turns in `scheduler`. */
+	/**
+	 * Starts to accept connections. Handshakes and the parsing of untrusted input take turns in `scheduler`.
+	 */
 	listen(
 		accept: (socket: ClientSocket) => SocketListener,
 		scheduler: Pick<WorkScheduler, 'add'>,
@@ -48,7 +50,9 @@ export type ClientSocket = {
 	leave(room: string): void;
 	/** Calls `callback` once, when the send queue next drains. A later call replaces the callback. */
 	whenDrained(callback: () => void): void;
-	/** Applies the limits of an authenticated connection. Called again periodically, as its usage may change. */
+	/**
+	 * Applies the limits of an authenticated connection. Called again periodically, as its usage may change.
+	 */
 	admit(): void;
 	/** Advances the timers, and destroys the connection if it is silent or its send queue has stalled. */
 	advanceTime(elapsedMs: number): void;
@@ -70,7 +74,9 @@ export type SocketListener = {
 
 /** A live view of what the network needs to know about a connection in order to limit it. */
 export type ConnectionUsage = {
-	/** Whether the principal has proved the cluster secret, and is thus exempt from scheduling and the quota. */
+	/**
+	 * Whether the principal has proved the cluster secret, and is thus exempt from scheduling and the quota.
+	 */
 	readonly isTrusted: boolean;
 	/** See `ClientSocket.isSlow`. */
 	readonly isSlow: boolean;

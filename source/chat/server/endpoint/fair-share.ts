@@ -7,8 +7,8 @@ const regularsPrefix = 'regulars of ';
 
 /**
  * Returns the path under which a principal is charged for the connection quota, fair queueing and the write
- * budget. The first element names the share; the rest subdivide it fairly, down to a person's devices, so that
- * a stolen one cannot crowd out the others.
+ * budget. The first element names the share; the rest subdivide it fairly, down to a person's devices, so
+ * that a stolen one cannot crowd out the others.
  *
  * Only members and holders of the cluster secret have a share of their own. Any other identity is free to
  * create, so it counts against its network. Each network has two shares, so that a flood of new identities

@@ -66,9 +66,9 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 };
 
 /**
- * Answers clients' `read` requests by scanning the log one section at a time. Only the sections that the index
- * cannot rule out are read, and only the messages that may match are decoded. Every step is a turn of the
- * scheduler, so the reads of one connection advance side by side, and yield to other clients.
+ * Answers clients' `read` requests by scanning the log one section at a time. Only the sections that the
+ * index cannot rule out are read, and only the messages that may match are decoded. Every step is a turn of
+ * the scheduler, so the reads of one connection advance side by side, and yield to other clients.
  *
  * Other people's private messages are removed before anything is matched. Otherwise, the time that a search
  * takes would reveal their texts.
@@ -218,8 +218,8 @@ export class LogReader {
 	}
 
 	/**
-	 * Reads the messages at these positions of a section that the connection may see, verified, with their current texts and
-	 * in log order. It takes several turns if their edits are far apart.
+	 * Reads the messages at these positions of a section that the connection may see, verified, with their
+	 * current texts and in log order. It takes several turns if their edits are far apart.
 	 */
 	async #readCurrent(
 		connection: ClientConnection,

@@ -6,9 +6,10 @@ import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
 
 /**
- * The final privacy check, through which all chat messages reach clients. Callers filter their pages in the same
- * synchronous step, so a violation is a bug: the gate then sends nothing of the page, closes the connections that it
- * was meant for, and calls `onViolation` with a line that names neither a text nor a person.
+ * The final privacy check, through which all chat messages reach clients. Callers filter their pages in the
+ * same synchronous step, so a violation is a bug: the gate then sends nothing of the page, closes the
+ * connections that it was meant for, and calls `onViolation` with a line that names neither a text nor a
+ * person.
  */
 export class MessageGate {
 	readonly #network: Pick<ClientNetwork, 'publish'>;

@@ -6,12 +6,15 @@ import type {Name} from '../../model/state/name-table.ts';
 import {everybody} from '../../model/state/rooms.ts';
 import {foldCase} from '../../model/text/searchable.ts';
 
-/** A person who uses a nick outside the log, the hash of their invitation, and the time in Unix milliseconds. */
+/**
+ * A person who uses a nick outside the log, the hash of their invitation, and the time in Unix milliseconds.
+ */
 type Bearer = {readonly person: string; readonly invitation: string | null; readonly time: number};
 
 /**
- * Decides whether somebody may appear under a name: clients must not take its spelling for another name, and its key
- * must be theirs or free. Claims and messages need no `bearer`, because the log checks the key in their slot.
+ * Decides whether somebody may appear under a name: clients must not take its spelling for another name, and
+ * its key must be theirs or free. Claims and messages need no `bearer`, because the log checks the key in
+ * their slot.
  */
 export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): boolean {
 	if (resolveNameKey(name, members) !== name.key) return false;
@@ -23,8 +26,8 @@ export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): bool
 }
 
 /**
- * Whether a claim would give somebody the nick `all`. This goes by spelling, since `Ali` has the same key. The log does
- * not check it, because older logs may have such claims.
+ * Whether a claim would give somebody the nick `all`. This goes by spelling, since `Ali` has the same key.
+ * The log does not check it, because older logs may have such claims.
  */
 export const isReserved = (name: Name, members: Members, invitation: string | null): boolean =>
 	foldCase(name.nick) === everybody && isNew(name, members, invitation);
@@ -77,6 +80,9 @@ export function onlyOwnerOf(nick: string, members: Members): MessageRange['onlyO
 	return owner !== undefined && isNickOf(members.namesOf(owner), nick) ? owner : null;
 }
 
-/** Returns a person's nick for logs and monitors. The label of a nameless one is too long to be anybody's nick. */
+/**
+ * Returns a person's nick for logs and monitors. The label of a nameless one is too long to be anybody's
+ * nick.
+ */
 export const loggedNameOf = (person: string, members: Pick<Members, 'namesOf'>): string =>
 	members.namesOf(person).nick ?? 'a-nameless-client';

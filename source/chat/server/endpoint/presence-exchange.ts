@@ -12,7 +12,9 @@ import type {EndpointLimits} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
-/** Sends an event to another replica, or by default to all. They handle it in their endpoint's `peerEvents`. */
+/**
+ * Sends an event to another replica, or by default to all. They handle it in their endpoint's `peerEvents`.
+ */
 export type SendToPeers = (event: string, data: unknown, to?: ReplicaId) => void;
 
 type PresenceExchangeOptions = {

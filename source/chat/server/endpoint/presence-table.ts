@@ -19,7 +19,9 @@ const maxLost = 5000;
 type People = readonly Presence[];
 /** A client connection. It may announce only nicks that are unclaimed or owned by one of its users. */
 type Connection = Pick<ClientConnection, 'principal' | 'network' | 'findPerson'>;
-/** A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second. */
+/**
+ * A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second.
+ */
 type NamedPeople = {readonly people: People; nameKeys?: readonly string[]};
 /** A disconnected person within the grace period. `isOwn` is true if they were connected to this replica. */
 type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOwn: boolean};
@@ -96,7 +98,9 @@ export class PresenceTable {
 		};
 	}
 
-	/** Splits a connection's presence list into regulars and newcomers. Rights can change, so none is cached. */
+	/**
+	 * Splits a connection's presence list into regulars and newcomers. Rights can change, so none is cached.
+	 */
 	#peopleOf(connection: Connection, named: NamedPeople) {
 		const members = this.#members();
 		const isGateway = mayMultiplex(connection.principal!, members);

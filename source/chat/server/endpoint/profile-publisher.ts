@@ -79,7 +79,8 @@ export class ProfilePublisher {
 	publishRoster(connections: Iterable<ClientConnection>, now: number): boolean {
 		const {chat, limits} = this.#options;
 		const {members} = chat();
-		// Compare versions rather than contents: a client may have been greeted between a change and its reversal.
+		// Compare versions rather than contents: a client may have been greeted between a change and its
+		// reversal.
 		const current = rosterVersionOf(members, true);
 		if (!this.#rosterVersion || isSame(this.#rosterVersion, current)) return true;
 		if (now < this.#pausedUntil) return false;

@@ -92,7 +92,8 @@ export class Publisher {
 	sendEvents(events: readonly ReplicaEvent[]): void {
 		if (events.length === 0) return;
 		this.#recentEvents = [...this.#recentEvents, ...events].slice(-maxRecentEvents);
-		// socket.io's `volatile` drops all but the first packet of a tick, such as the events that accompany a status.
+		// socket.io's `volatile` drops all but the first packet of a tick, such as the events that accompany a
+		// status.
 		const slow = this.#withRole('monitor').flatMap(({isSlow, socket}) => (isSlow ? socket.id : []));
 		this.#options.network.publish(['monitors'], 'events', events, slow);
 	}
@@ -109,7 +110,9 @@ export class Publisher {
 		this.#pausedUntil = now + characters / this.#options.limits.listCharactersPerMs;
 	}
 
-	/** Returns the same list until a room or a topic changes, so that all clients can be sent the same changes. */
+	/**
+	 * Returns the same list until a room or a topic changes, so that all clients can be sent the same changes.
+	 */
 	#roomList(): readonly Room[] {
 		const {rooms} = this.#options.chat();
 		if (this.#listed?.rooms !== rooms || this.#listed.version !== rooms.version)

@@ -1,4 +1,7 @@
-/** The shortest time over which a rate is measured, because a throttled link lets a burst through at full speed. */
+/**
+ * The shortest time over which a rate is measured, because a throttled link lets a burst through at full
+ * speed.
+ */
 const minMeasuredMs = 250;
 /** How long a measured rate is relied on. A throttled link keeps it up only until its allowance is spent. */
 const validMs = 1500;
@@ -6,9 +9,10 @@ const validMs = 1500;
 const maxBacklogMs = 400;
 
 /**
- * Decides how many new messages a live subscriber may be sent unasked. They must not queue up on its link, where they
- * would delay its results, so this leaky bucket drains only as fast as the link has proved to be. A subscriber that
- * overflows it is cut off, and its next request shows how long the link took for everything since it became live.
+ * Decides how many new messages a live subscriber may be sent unasked. They must not queue up on its link,
+ * where they would delay its results, so this leaky bucket drains only as fast as the link has proved to be.
+ * A subscriber that overflows it is cut off, and its next request shows how long the link took for everything
+ * since it became live.
  *
  * All sizes are those of `estimateBytes`, and all times are milliseconds on a monotonic clock.
  */

@@ -24,8 +24,8 @@ type ReadMarkExchangeOptions = {
 /**
  * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so
  * merging is commutative and idempotent and does not need the replicated log. They are kept by device and
- * merged when they are sent to a client, so the marks that a stolen device has set end with its removal. Their
- * key is `Members.ownPersonOf`, so a revocation also takes a device's own marks from it.
+ * merged when they are sent to a client, so the marks that a stolen device has set end with its removal.
+ * Their key is `Members.ownPersonOf`, so a revocation also takes a device's own marks from it.
  */
 export class ReadMarkExchange {
 	readonly #options: ReadMarkExchangeOptions;

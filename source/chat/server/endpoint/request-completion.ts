@@ -31,8 +31,8 @@ type Claim = Required<Pick<Opener, 'nameKey' | 'spelling'>>;
 type RequestOf<Type> = Extract<ClientRequest, {readonly type: Type}>;
 
 /**
- * Fills in the fields that only the replica may set: the authenticated sender, a name's key and spelling, or a
- * private message's readers.
+ * Fills in the fields that only the replica may set: the authenticated sender, a name's key and spelling, or
+ * a private message's readers.
  */
 export function completeRequest(
 	request: ClientRequest,
@@ -76,8 +76,8 @@ function senderDenial(message: ClientMessage, device: string, chat: Chat): Denia
 }
 
 /**
- * Resolves the names in a room such as `@ann,bob`, and salts every message that may be private. That includes all
- * references, since their original may be private; the state machine drops the salt if it is not.
+ * Resolves the names in a room such as `@ann,bob`, and salts every message that may be private. That includes
+ * all references, since their original may be private; the state machine drops the salt if it is not.
  */
 function completeTarget(
 	message: ClientMessage,

@@ -7,7 +7,10 @@ import type {Admission, Principal} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
-/** Identifies a pending request. Its text is omitted to save memory, since it can live as long as the connection. */
+/**
+ * Identifies a pending request. Its text is omitted to save memory, since it can live as long as the
+ * connection.
+ */
 type PendingRequest = ReturnType<typeof resultIdOf>;
 
 /** A client's most recent connection and its pending requests, oldest first. */
@@ -36,8 +39,8 @@ export class SessionRouter {
 	}
 
 	/**
-	 * Attaches the clients whose secrets the connection has sent, or refuses the connection. Returns their owner
-	 * if that is an additional person.
+	 * Attaches the clients whose secrets the connection has sent, or refuses the connection. Returns their
+	 * owner if that is an additional person.
 	 */
 	attach(connection: ClientConnection, {secrets, person}: AttachSessions): Principal | null {
 		const limit = this.#limits.clientsPerConnection;

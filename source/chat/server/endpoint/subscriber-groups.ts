@@ -10,19 +10,22 @@ type SubscriberGroupsOptions = Omit<SubscriptionsOptions, 'room'> & {
 
 type Group = {
 	readonly subscriptions: Subscriptions;
-	/** The consecutive messages that wait for the group's next broadcast, which is scheduled if there are any. */
+	/**
+	 * The consecutive messages that wait for the group's next broadcast, which is scheduled if there are any.
+	 */
 	waiting: ChatMessage[];
 	/** The earliest time of that broadcast, on the replica's `Clock.now`. */
 	restsUntil: number;
 };
 
 /**
- * Partitions a replica's subscribers into groups, so that a large broadcast does not block the event loop, and
- * decides when each group is served.
+ * Partitions a replica's subscribers into groups, so that a large broadcast does not block the event loop,
+ * and decides when each group is served.
  *
- * A packet costs both ends far more than a message in it, so a group rests after each broadcast, the longer the more
- * subscribers there are, and then gets all messages that were published in the meantime. A message in a quiet room
- * finds every group rested: the first gets it immediately, and each of the others in a turn of the scheduler.
+ * A packet costs both ends far more than a message in it, so a group rests after each broadcast, the longer
+ * the more subscribers there are, and then gets all messages that were published in the meantime. A message
+ * in a quiet room finds every group rested: the first gets it immediately, and each of the others in a turn
+ * of the scheduler.
  */
 export class SubscriberGroups {
 	readonly #options: SubscriberGroupsOptions;

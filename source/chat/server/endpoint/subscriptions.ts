@@ -20,7 +20,10 @@ export type SubscriptionLimits = {
 	readonly minBurstBytes: number;
 	/** Maximum number of connections that are sent a broadcast in one scheduler turn. */
 	readonly connectionsPerTurn: number;
-	/** Maximum number of messages that wait for a group's broadcast. A group that is further behind reads the log. */
+	/**
+	 * Maximum number of messages that wait for a group's broadcast. A group that is further behind reads the
+	 * log.
+	 */
 	readonly bufferedMessages: number;
 	/** The rate of broadcast packets, over all subscribers, that the groups' rests keep to. */
 	readonly packetsPerMs: number;
@@ -38,7 +41,10 @@ export type ReadMessages = (
 	bytes: number,
 	/** Selects the messages whose edits and reactions are looked up. The caller must discard the others. */
 	isWanted: (message: ChatMessage) => boolean,
-	/** The only positions that the caller needs, in ascending order, and their section. The others may be left out. */
+	/**
+	 * The only positions that the caller needs, in ascending order, and their section. The others may be left
+	 * out.
+	 */
 	only?: {readonly positions: readonly number[]; readonly section: Section},
 ) => Promise<MessageRange>;
 
@@ -56,8 +62,8 @@ export type SubscriptionsOptions = {
 };
 
 /**
- * The number of broadcasts without a visible message that a subscriber with small pages gets per sweep. Further
- * ones are merged, because a load test causes hundreds per second.
+ * The number of broadcasts without a visible message that a subscriber with small pages gets per sweep.
+ * Further ones are merged, because a load test causes hundreds per second.
  */
 const maxEmptyPages = 5;
 
@@ -75,7 +81,10 @@ type Subscriber = {
 	/** Where the empty pages start that a live subscriber has not been sent yet; null if there are none. */
 	withheldAfter: number | null;
 	isLive: boolean;
-	/** How many messages the subscriber lacked after its latest page; infinite until it has had one, or if it was live. */
+	/**
+	 * How many messages the subscriber lacked after its latest page; infinite until it has had one, or if it
+	 * was live.
+	 */
 	lag: number;
 	/** How many more pages its latest request allows. */
 	pagesLeft: number;
@@ -108,10 +117,10 @@ export class Subscriptions {
 	}
 
 	/**
-	 * Subscribes a connection to the messages following `after`. It gets one page and, unless that says `isLive`, must
-	 * request the next one, which gives flow control for slow readers. A subscriber that is ahead of this replica joins
-	 * the live room immediately. If new messages exceed its `PushBudget`, it has to request pages again, so that they
-	 * wait in the log instead of in front of its results.
+	 * Subscribes a connection to the messages following `after`. It gets one page and, unless that says
+	 * `isLive`, must request the next one, which gives flow control for slow readers. A subscriber that is
+	 * ahead of this replica joins the live room immediately. If new messages exceed its `PushBudget`, it has to
+	 * request pages again, so that they wait in the log instead of in front of its results.
 	 */
 	subscribe(
 		connection: ClientConnection,
@@ -370,7 +379,9 @@ export class Subscriptions {
 const messagesFor = ({connection, hasLoads}: Subscriber, messages: readonly ChatMessage[]) =>
 	messages.filter(message => (hasLoads || !isLoad(message)) && connection.mayRead(message));
 
-/** Truncates a range after the message that reaches `pageBytes`. Rounding down would keep pages from growing. */
+/**
+ * Truncates a range after the message that reaches `pageBytes`. Rounding down would keep pages from growing.
+ */
 function firstPageOf(range: MessageRange, pageBytes: number): MessageRange {
 	const messages: ChatMessage[] = [];
 	let bytes = 0;

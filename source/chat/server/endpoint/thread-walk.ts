@@ -14,15 +14,17 @@ import {
 const replyField = /"reference":\{"kind":"reply","position":(\d+)/g;
 
 /**
- * Collects the positions of a thread in one pass from its root, since a reply always follows what it answers. A
- * connection keeps it between the pages of one thread.
+ * Collects the positions of a thread in one pass from its root, since a reply always follows what it answers.
+ * A connection keeps it between the pages of one thread.
  */
 export class ThreadWalk {
 	/** The message that the thread was asked for. */
 	readonly asked: number;
 	/** Selects the thread's room or private conversation, unless the connection cannot read that message. */
 	readonly filter: MessageFilter;
-	/** The root, which may have been dropped from the log, and the replies up to `through`, in ascending order. */
+	/**
+	 * The root, which may have been dropped from the log, and the replies up to `through`, in ascending order.
+	 */
 	readonly #positions: number[];
 	/** The position up to which the log has been searched. */
 	through: number;

@@ -7,8 +7,8 @@ const workMs = 5;
 /** A slice grows up to this length if everything else has just taken as long, as under an operator's load. */
 const maxWorkMs = 50;
 /**
- * How much throttled work may run before throttling starts. It covers a thousand clients failing over at once,
- * but not a sustained attack.
+ * How much throttled work may run before throttling starts. It covers a thousand clients failing over at
+ * once, but not a sustained attack.
  */
 const defaultBurstMs = 1000;
 /** How long after a decision the cluster counts as busy, since more are likely to follow. */
@@ -25,9 +25,9 @@ type Work = {
 };
 
 /**
- * Schedules CPU-bound work for clients through a fair queue. Consensus and storage run between its time slices.
- * Sustained work for people who are neither members nor operators gets at most half of the CPU time while it
- * competes with decisions or with another sender's work. An otherwise idle replica does not pause.
+ * Schedules CPU-bound work for clients through a fair queue. Consensus and storage run between its time
+ * slices. Sustained work for people who are neither members nor operators gets at most half of the CPU time
+ * while it competes with decisions or with another sender's work. An otherwise idle replica does not pause.
  */
 export class WorkScheduler {
 	readonly #clock: Clock;

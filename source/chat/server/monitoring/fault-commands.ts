@@ -58,7 +58,9 @@ export async function executeFaultCommand(
 	}
 }
 
-/** Waits until the deliberately skipped slot `hole` has been delivered. A `hole` of 0 means none was skipped. */
+/**
+ * Waits until the deliberately skipped slot `hole` has been delivered. A `hole` of 0 means none was skipped.
+ */
 async function waitForSlot(hole: Slot, replica: FaultTarget, clock: Timers): Promise<CommandResult> {
 	const {learner} = replica.core;
 	const deadline = clock.now() + healTimeoutMs;

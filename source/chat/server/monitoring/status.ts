@@ -69,7 +69,9 @@ export class StatusReporter {
 	#announcedSkip: Slot = 0;
 	/** Whether the core's latest hole was only a slot that this replica had yet to fetch. */
 	#isHoleLag = false;
-	/** The state of the quorum; null before the first one. `lostAtMs` is the uptime when its loss was noticed. */
+	/**
+	 * The state of the quorum; null before the first one. `lostAtMs` is the uptime when its loss was noticed.
+	 */
 	#quorum: {readonly lostAtMs: number | null; readonly isLossLogged: boolean} | null = null;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;

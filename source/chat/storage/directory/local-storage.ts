@@ -63,8 +63,8 @@ export function refuseForeignData(cluster: Cluster, location: SecretLocation, id
 }
 
 /**
- * Rejects with a UserError if root is about to run replicas on another user's storage, because that user's next start
- * would fail on root's files.
+ * Rejects with a UserError if root is about to run replicas on another user's storage, because that user's
+ * next start would fail on root's files.
  */
 export async function refuseOtherUser(data: string): Promise<void> {
 	if (process.getuid?.() !== 0) return;

@@ -14,18 +14,23 @@ export async function replicaIds(disk: Disk, data: string, suffix = ''): Promise
 	return [...new Set(ids)].sort((one, other) => one - other);
 }
 
-/** Returns the path of the empty file that marks a replica's directory as used, so that its loss is detected. */
+/**
+ * Returns the path of the empty file that marks a replica's directory as used, so that its loss is detected.
+ */
 export const markerPath = (data: string, id: ReplicaId): string => `${replicaPath(data, id)}.used`;
 
-/** Returns the path of the empty file that marks the replica directory of a backup that may not be the current chat. */
+/**
+ * Returns the path of the empty file that marks the replica directory of a backup that may not be the current
+ * chat.
+ */
 export const unconfirmedMarkPath = (directory: string): string => join(directory, 'unconfirmed');
 
 /** Returns the path of a replica's chat log. In a directory that no replica has opened, use `findChatLog`. */
 export const newChatLogPath = (directory: string): string => join(directory, 'chat.jsonl');
 
 /**
- * Returns the path of a stored directory's chat log, which may not exist yet. Backups and stopped replicas of log
- * version 19 call it chat.log. Rejects with a UserError if both names exist.
+ * Returns the path of a stored directory's chat log, which may not exist yet. Backups and stopped replicas of
+ * log version 19 call it chat.log. Rejects with a UserError if both names exist.
  */
 export async function findChatLog(directory: string, disk: Disk = systemDisk): Promise<string> {
 	const path = newChatLogPath(directory);

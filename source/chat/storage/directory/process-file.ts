@@ -16,8 +16,8 @@ import {isLeased, systemDisk} from '../../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
 /**
- * Describes the process that is using a replica directory, or that last used it. Commands signal that process, so whoever
- * can write to the directory can direct their signals.
+ * Describes the process that is using a replica directory, or that last used it. Commands signal that
+ * process, so whoever can write to the directory can direct their signals.
  */
 export type ReplicaProcessFile = v.InferOutput<typeof fileSchema>;
 
@@ -71,7 +71,9 @@ export async function removeOwner(data: string, {id, ...file}: LocalReplica): Pr
 	}
 }
 
-/** Tells a running replica's parent that its exit is intended. Errors are ignored, as only a log line differs. */
+/**
+ * Tells a running replica's parent that its exit is intended. Errors are ignored, as only a log line differs.
+ */
 export const announceRestart = (data: string, id: ReplicaId): Promise<void> =>
 	betweenStarts(data, async () => {
 		if (!(await runningReplica(data, id))) return;
@@ -128,8 +130,8 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 }
 
 /**
- * Lists the replicas whose directories are in use, even from another container or machine. The lease covers the
- * cases in which the lock cannot be seen, such as a read-only mount. Takes a few seconds after a crash.
+ * Lists the replicas whose directories are in use, even from another container or machine. The lease covers
+ * the cases in which the lock cannot be seen, such as a read-only mount. Takes a few seconds after a crash.
  */
 export async function replicasInUse(data: string): Promise<readonly ReplicaId[]> {
 	const ids = await replicaIds(systemDisk, data);
@@ -143,7 +145,9 @@ export async function replicasInUse(data: string): Promise<readonly ReplicaId[]>
 const betweenStarts = <Result>(data: string, read: () => Promise<Result>): Promise<Result> =>
 	withLock(data, read, {isReader: true});
 
-/** A lock that cannot be examined counts as free, so that the other replicas can still be started and stopped. */
+/**
+ * A lock that cannot be examined counts as free, so that the other replicas can still be started and stopped.
+ */
 const seemsLocked = (directory: string): Promise<boolean> =>
 	isLocked(directory).catch((error: unknown) => {
 		if (error instanceof UsageError) throw error;

@@ -11,7 +11,10 @@ import type {DeviceReadMarks} from '../../model/protocol/events.ts';
 /** About twice the size of a file in which `maxReaders` devices have `maxReadMarks` marks each. */
 const maxFileBytes = 16_000_000;
 
-/** Reads the saved read marks, of which a missing file has none. Rejects if the file is damaged or cannot be read. */
+/**
+ * Reads the saved read marks, of which a missing file has none. Rejects if the file is damaged or cannot be
+ * read.
+ */
 export async function requireReadMarks(path: string, disk: Disk): Promise<DeviceReadMarks> {
 	const file = await disk.readPrivateFile(path, maxFileBytes);
 	const marks = file ? decodeDeviceReadMarks(decodeChecksummed(file.text)?.readMarks) : [];

@@ -143,8 +143,8 @@ const isUnused = async (disk: Disk, data: string, id: ReplicaId): Promise<boolea
 	(await disk.exists(join(replicaPath(data, id), 'meta')).catch(() => false));
 
 /**
- * Lets a directory be set aside although its lock cannot be opened. A replica that still runs there stops when it
- * notices the move, but until then it may write files such as `peers` into the new storage.
+ * Lets a directory be set aside although its lock cannot be opened. A replica that still runs there stops
+ * when it notices the move, but until then it may write files such as `peers` into the new storage.
  */
 function skipUnreadableLock(error: unknown): Unlock {
 	if (!isDiskError(error) && !isInaccessible(error)) throw error;

@@ -1,6 +1,6 @@
 /**
- * Keeps the wrong cluster.json away from a stored chat. Each replica records with which replicas its chat has run, and
- * whether with TLS, so that a command can refuse another file before it creates anything.
+ * Keeps the wrong cluster.json away from a stored chat. Each replica records with which replicas its chat has
+ * run, and whether with TLS, so that a command can refuse another file before it creates anything.
  */
 
 import {join} from 'node:path';
@@ -57,8 +57,8 @@ export const recordedIds = async (data: string): Promise<readonly ReplicaId[] | 
 	(await readSetups(data)).flatMap(({lists}) => lists).at(-1);
 
 /**
- * Records in a replica's directory that its chat runs with `cluster`. The list in cluster.json counts only once the
- * log's `voters` confirm it, or another list supersedes it. Throws the system's error.
+ * Records in a replica's directory that its chat runs with `cluster`. The list in cluster.json counts only
+ * once the log's `voters` confirm it, or another list supersedes it. Throws the system's error.
  */
 export function recordSetup(directory: string, cluster: ClusterConfig, voters: readonly ReplicaId[]): void {
 	const before = readSetup(directory);
@@ -76,8 +76,8 @@ export function recordSetup(directory: string, cluster: ClusterConfig, voters: r
 }
 
 /**
- * Rejects with a UserError if the chat in the data directory has never had the replicas of cluster.json, or uses TLS
- * while the file does not. Addresses may differ, since they change, and may be forwarded.
+ * Rejects with a UserError if the chat in the data directory has never had the replicas of cluster.json, or
+ * uses TLS while the file does not. Addresses may differ, since they change, and may be forwarded.
  */
 export async function refuseOtherSetup(file: ClusterConfig, selection: Selection): Promise<void> {
 	if (file.invitation) return;
@@ -89,7 +89,8 @@ export async function refuseOtherSetup(file: ClusterConfig, selection: Selection
 	const ids = idsOf(file.listed ?? file.replicas);
 	const lists = setups.flatMap(setup => setup.lists);
 	if (lists.length === 0 || lists.some(list => isDeepStrictEqual(list, ids))) return;
-	// A replica that was added later has not seen the earlier lists, and the current one supersedes them anyway.
+	// A replica that was added later has not seen the earlier lists, and the current one supersedes them
+	// anyway.
 	const known = readKnownReplicas(knownReplicasPath(data));
 	if (known && ids.every(id => id < known.nextId)) return;
 	const current = known?.places.map(({id}) => id) ?? lists.at(-1)!;
@@ -97,8 +98,8 @@ export async function refuseOtherSetup(file: ClusterConfig, selection: Selection
 }
 
 /**
- * Rejects with a UserError if starting a whole unencrypted cluster would create storage beside replicas that have run
- * here without a record of their setup. They would have had company, if they were that cluster's.
+ * Rejects with a UserError if starting a whole unencrypted cluster would create storage beside replicas that
+ * have run here without a record of their setup. They would have had company, if they were that cluster's.
  */
 export async function refuseMissingReplicas(cluster: ClusterConfig, selection: Selection): Promise<void> {
 	const {data} = selection;

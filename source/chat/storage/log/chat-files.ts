@@ -64,7 +64,10 @@ export class ChatFiles implements ChatStorage {
 		await this.chatLog.close();
 	}
 
-	/** Schedules the next scrub. Without scrubbing, silent corruption would go unnoticed until that part is read. */
+	/**
+	 * Schedules the next scrub. Without scrubbing, silent corruption would go unnoticed until that part is
+	 * read.
+	 */
 	#scheduleScrub(): void {
 		const {fail, guard, host, scrubMs} = this.#options;
 		const scrub = () => {

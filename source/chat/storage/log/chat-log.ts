@@ -50,8 +50,8 @@ export type LogPart = {
 export type LogSection = {readonly after: number; readonly end: number; readonly bytes: Buffer};
 
 /**
- * A replica's chat.jsonl file; see `LogLine` for the format. Appends are not fsynced, because after a crash the
- * lines are rewritten from the journal.
+ * A replica's chat.jsonl file; see `LogLine` for the format. Appends are not fsynced, because after a crash
+ * the lines are rewritten from the journal.
  *
  * Appended lines wait in `#queue` until a microtask writes them. They can then be read, but are durable only
  * after `sync`. Between calls:
@@ -167,8 +167,8 @@ export class ChatLog {
 
 	/**
 	 * Reads the written messages after position `after`: at most `limit`, stopping once `pageBytes` is reached,
-	 * but at least one if any exists. Only the texts that are `isCounted` add to the size. The result's `after` is 0 if the log has no earlier messages. Rejects
-	 * with a UserError if the data is damaged.
+	 * but at least one if any exists. Only the texts that are `isCounted` add to the size. The result's `after`
+	 * is 0 if the log has no earlier messages. Rejects with a UserError if the data is damaged.
 	 */
 	async read(
 		after: number,
@@ -236,9 +236,10 @@ export class ChatLog {
 	}
 
 	/**
-	 * Reads the section that contains `position`, or the last section. Rejects with a UserError if it is damaged.
-	 * Its hashes cost more than a search, so they are verified only if its checksum is unknown or has changed. `spare` is
-	 * reused as the buffer if it is large enough, because a search reads thousands of sections.
+	 * Reads the section that contains `position`, or the last section. Rejects with a UserError if it is
+	 * damaged. Its hashes cost more than a search, so they are verified only if its checksum is unknown or has
+	 * changed. `spare` is reused as the buffer if it is large enough, because a search reads thousands of
+	 * sections.
 	 */
 	async readSection(position: number, spare?: Buffer): Promise<LogSection> {
 		const mark = this.#lastMark(each => each.position < position);
@@ -258,7 +259,10 @@ export class ChatLog {
 		return {after: from!.position, end: to.position, bytes};
 	}
 
-	/** Returns the nearest position, from `position` in the direction `by`, whose section the index cannot rule out. */
+	/**
+	 * Returns the nearest position, from `position` in the direction `by`, whose section the index cannot rule
+	 * out.
+	 */
 	skipTo(isWanted: SectionTest, position: number, by: -1 | 1): number {
 		for (let mark = this.#lastMark(each => each.position < position); ; mark += by) {
 			const [from, to] = [this.#marks[mark], this.#marks[mark + 1]];

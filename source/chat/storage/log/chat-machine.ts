@@ -236,8 +236,8 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	/**
-	 * True while this replica replays slots from before the cluster was restored. The old cluster's replicas and
-	 * epochs must not reach the transport or the core, because it may have removed a replica with this id.
+	 * True while this replica replays slots from before the cluster was restored. The old cluster's replicas
+	 * and epochs must not reach the transport or the core, because it may have removed a replica with this id.
 	 */
 	get #isBeforeRestore(): boolean {
 		return this.state.appliedSlot < this.#restoredAt;

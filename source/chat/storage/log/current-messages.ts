@@ -16,8 +16,9 @@ const maxEditReads = 2;
  * Like `ChatLog.read`, but returns each message as it is now: with its latest text and its reactions, or
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
  * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
- * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell their lengths.
- * If `only` is set, the page holds only those messages and their edits, as far as its section has them.
+ * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell
+ * their lengths. If `only` is set, the page holds only those messages and their edits, as far as its section
+ * has them.
  */
 export async function readCurrentMessages(
 	log: Log,

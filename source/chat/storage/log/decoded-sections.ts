@@ -16,13 +16,16 @@ type Decode = (from: LogPoint, to: LogPoint) => Promise<readonly ChatMessage[]>;
 const defaultMaxBytes = 4_194_304;
 
 /**
- * Keeps the messages of the most recently read sections of the chat log, so that readers who follow each other
- * share one read of each line. It is filled only from the file, so it holds nothing that the file would not give.
+ * Keeps the messages of the most recently read sections of the chat log, so that readers who follow each
+ * other share one read of each line. It is filled only from the file, so it holds nothing that the file would
+ * not give.
  */
 export class DecodedSections {
 	readonly #decode: Decode;
 	readonly #maxBytes: number;
-	/** The sections by their first byte, least recently used first. The log's last section may be incomplete. */
+	/**
+	 * The sections by their first byte, least recently used first. The log's last section may be incomplete.
+	 */
 	readonly #sections = new Map<number, DecodedSection>();
 	#bytes = 0;
 	/** Counts the calls of `forget`, so that a read that began before one is not kept. */
@@ -33,7 +36,9 @@ export class DecodedSections {
 		this.#maxBytes = maxBytes;
 	}
 
-	/** Resolves with the section from `start` to at least `end`. Only the lines that are not in memory are read. */
+	/**
+	 * Resolves with the section from `start` to at least `end`. Only the lines that are not in memory are read.
+	 */
 	async get(start: LogPoint, end: LogPoint): Promise<DecodedSection> {
 		let section = this.#sections.get(start.bytes) ?? {start, end: start, messages: []};
 		const generation = this.#generation;

@@ -2,8 +2,8 @@
  * The least time between two checkpoints that are taken to erase texts. A text is gone after two of them,
  * which leaves room within the ten seconds that docs/limits.md promises.
  *
- * Recent slots in memory keep the text. They may be sent to a replica that is catching up, which erases the text
- * when it reaches the deletion.
+ * Recent slots in memory keep the text. They may be sent to a replica that is catching up, which erases the
+ * text when it reaches the deletion.
  */
 const intervalMs = 3000;
 

@@ -9,7 +9,10 @@ export type MessageStamp = Pick<ChatMessage, 'position' | 'at'>;
 const messageLine = /^\{"position":(\d+),"slot":\d+,"client":[^\n]*"at":(\d+)\}$/gm;
 const windowBytes = 4_194_304;
 
-/** Resolves with the messages in the 4 MiB of a log that are nearest to one end and have any, in the log's order. */
+/**
+ * Resolves with the messages in the 4 MiB of a log that are nearest to one end and have any, in the log's
+ * order.
+ */
 export const messagesNear = (end: 'first' | 'last', path: string): Promise<readonly MessageStamp[]> =>
 	withRegularFile(path, 'read', async file => {
 		const {size} = await file.stat();

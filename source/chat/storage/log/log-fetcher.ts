@@ -115,7 +115,9 @@ export class LogFetcher {
 		} else if (data !== '') this.#continue(from, hasLogGrown ? clock.now() - receivedAtMs : 0);
 	}
 
-	/** Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means. */
+	/**
+	 * Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means.
+	 */
 	#findNextByte(): number {
 		const {bytes} = this.#options.end();
 		if (this.#startByte !== bytes) this.#received = Buffer.alloc(0);
@@ -152,7 +154,9 @@ export class LogFetcher {
 		clock.schedule(() => this.#request(peer), restMs);
 	}
 
-	/** Empties the buffer and decodes it into slots. Returns undefined unless it is valid and leads to `hash`. */
+	/**
+	 * Empties the buffer and decodes it into slots. Returns undefined unless it is valid and leads to `hash`.
+	 */
 	#takeSlots(hash: string) {
 		const bytes = this.#received;
 		this.#received = Buffer.alloc(0);

@@ -56,8 +56,9 @@ export async function* walkFile(
 }
 
 /**
- * Wraps the chat.jsonl at `path` for a reader outside its replica, which may be overwriting texts. The replica
- * records a redaction first, so `redacted`, which is refreshed after each read, covers all bytes read so far.
+ * Wraps the chat.jsonl at `path` for a reader outside its replica, which may be overwriting texts. The
+ * replica records a redaction first, so `redacted`, which is refreshed after each read, covers all bytes read
+ * so far.
  */
 export function withRedactions(
 	file: ReadableFile,
@@ -121,7 +122,9 @@ export async function* readSlots(
 	checkWalk(path, walk, from, to);
 }
 
-/** Throws a UserError that locates the damage, unless a finished walk has led from one log point to the other. */
+/**
+ * Throws a UserError that locates the damage, unless a finished walk has led from one log point to the other.
+ */
 export function checkWalk(path: string, {damagedAt, end}: LogWalk, from: LogPoint, to: LogPoint): void {
 	if (damagedAt !== undefined) throw chatLogDamaged(path, `at byte ${damagedAt}: malformed line`);
 	if (end.bytes < to.bytes) throw chatLogDamaged(path, `after byte ${end.bytes}, where its last line ends`);

@@ -30,8 +30,9 @@ export function summarize(lines: Buffer, before = noLines): SectionSummary {
 const markBytes = 65_536;
 
 /**
- * Indexes the `lines` of whole slots, whose `end` becomes a mark if it is at least `markBytes` past the last one. Given
- * its `start`, a long slot without messages, such as a state, gets a section of its own that readers can skip.
+ * Indexes the `lines` of whole slots, whose `end` becomes a mark if it is at least `markBytes` past the last
+ * one. Given its `start`, a long slot without messages, such as a state, gets a section of its own that
+ * readers can skip.
  */
 export function addMark(marks: LogMark[], lines: Buffer, end: LogPoint, start = end): void {
 	const isSkippable = end.position === start.position && end.bytes >= start.bytes + markBytes;

@@ -1,9 +1,15 @@
-/** The stored form of the index's audiences, in which a room costs about one byte for each section that has it. */
+/**
+ * The stored form of the index's audiences, in which a room costs about one byte for each section that has
+ * it.
+ */
 import {joinAudience, splitAudience} from '../../model/state/audiences.ts';
 
 type Audiences = readonly string[] | undefined;
 
-/** Each of the `audiences` is a set of `parts`, and each of the `sections` is a set of `audiences`, or null if that is unknown. */
+/**
+ * Each of the `audiences` is a set of `parts`, and each of the `sections` is a set of `audiences`, or null if
+ * that is unknown.
+ */
 export type PackedAudiences = {
 	readonly parts: readonly string[];
 	readonly audiences: readonly string[];
@@ -27,8 +33,8 @@ export function unpackAudiences({parts, audiences, sections}: PackedAudiences): 
 const letters = 'abcdefghijklmnopqrstuvwxyz';
 
 /**
- * Numbers the items in `numbers`, and writes the gaps between their sorted numbers. A gap is its quotient by 26 in
- * digits, unless that is 0, and then its remainder as a letter.
+ * Numbers the items in `numbers`, and writes the gaps between their sorted numbers. A gap is its quotient by
+ * 26 in digits, unless that is 0, and then its remainder as a letter.
  */
 function packSet(items: readonly string[], numbers: Map<string, number>): string {
 	const sorted = new Uint32Array(items.length);

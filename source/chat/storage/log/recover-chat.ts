@@ -69,8 +69,8 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 }
 
 /**
- * Adds the audiences to the summaries that lack them. A section that has changed since loses its summary, and gets a new
- * one when it is next read and verified.
+ * Adds the audiences to the summaries that lack them. A section that has changed since loses its summary, and
+ * gets a new one when it is next read and verified.
  */
 async function withAudiences(
 	{paths, log}: RecoverOptions,

@@ -1,7 +1,7 @@
 /**
- * The `redactions` file, which holds the records needed to verify chat.jsonl's hash chain across erased texts.
- * Each checkpoint appends one checksummed line with its new records. A later record of a slot replaces an
- * earlier one.
+ * The `redactions` file, which holds the records needed to verify chat.jsonl's hash chain across erased
+ * texts. Each checkpoint appends one checksummed line with its new records. A later record of a slot replaces
+ * an earlier one.
  *
  * The file grows with every erased text, and is read into memory at startup.
  */
@@ -49,7 +49,8 @@ export async function recoverRedactions(path: string, disk: Disk): Promise<Redac
 	const content = await unlessMissing(disk.read(path));
 	if (!content) return new Map();
 	const lines = content.subarray(0, content.lastIndexOf(newline) + 1);
-	// Write a new file: after a failed sync, the last line may be readable although no later sync would write it.
+	// Write a new file: after a failed sync, the last line may be readable although no later sync would write
+	// it.
 	await writeAtomically(path, lines, disk);
 	return decodeRedactions(lines);
 }

@@ -458,7 +458,9 @@ describe('the last slot of a log', () => {
 	const decide = (slot: number) => (slot === 11 ? chosen : sampleValue(slot));
 	const createCompacted = (id: number) => createSampleReplica(source, id, 11, [11], false, {decide});
 
-	/** Creates a replica with a vote for slot 11, whose log has the first `lineCount` lines of the chosen value. */
+	/**
+	 * Creates a replica with a vote for slot 11, whose log has the first `lineCount` lines of the chosen value.
+	 */
 	async function createLearner(id: number, vote: ChatValue, lineCount: number) {
 		const replica = await createVoter(id, accepted(3, 11, vote));
 		const lines = replica.chat.apply(11, chosen).logText.split(/(?<=\n)/);

@@ -112,7 +112,9 @@ describe('slow steps', () => {
 });
 
 describe('HTTPS_PROXY', () => {
-	/** Starts and selects a proxy that takes every name for this machine. Returns each request's credentials. */
+	/**
+	 * Starts and selects a proxy that takes every name for this machine. Returns each request's credentials.
+	 */
 	async function startProxy(status: number | 'silent', prefix = 'http://') {
 		const requests: string[] = [];
 		const proxy = createHttpServer().on('connect', ({url, headers}, client) => {

@@ -155,7 +155,10 @@ function checkError(name: keyof typeof allowedErrors, error: unknown): undefined
 	expect(error).toMatchObject({...allowedErrors[name], message: expect.not.stringContaining(secretWord)});
 }
 
-/** Returns the only room in which the text of a call may appear. `history` is the chat, from the first message on. */
+/**
+ * Returns the only room in which the text of a call may appear. `history` is the chat, from the first message
+ * on.
+ */
 function intendedRoom({name, values}: Call, history: readonly ChatMessage[]): unknown {
 	const conversationAt = (position: unknown) => {
 		const message = history.find(each => each.position === position);

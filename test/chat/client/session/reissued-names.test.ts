@@ -1,6 +1,6 @@
 /**
- * Runs random histories of private messages, renames, reissued names, `!new` and restarts through alice's session, and
- * checks each of her messages against a model of whom she means:
+ * Runs random histories of private messages, renames, reissued names, `!new` and restarts through alice's
+ * session, and checks each of her messages against a model of whom she means:
  *
  * - A message to a name reaches only the person whom her client remembers by that name, if any.
  * - A successful `!new` rebinds only that name, which is then not declined while that person owns it.
@@ -44,7 +44,10 @@ class Model {
 	/** The latest `!new` to each name. */
 	readonly chosen = new Map<string, {readonly person: string; readonly position: number}>();
 
-	/** The result of a `!new` does not say whom it has reached, so the client remembers nobody until it reads that. */
+	/**
+	 * The result of a `!new` does not say whom it has reached, so the client remembers nobody until it reads
+	 * that.
+	 */
 	choose(name: string, person: string, position: number): void {
 		this.chosen.set(name, {person, position});
 		this.remembered.delete(name);

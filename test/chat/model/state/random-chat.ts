@@ -125,7 +125,9 @@ export class RandomChat {
 		return {type: 'removeDevice', ...this.#change(device), standing: 'open', removed: hashOf(removed)};
 	}
 
-	/** A generator for every type of request. `test/tsconfig.json` lists this file, so that none can be missing. */
+	/**
+	 * A generator for every type of request. `test/tsconfig.json` lists this file, so that none can be missing.
+	 */
 	readonly #generators: Record<Request['type'], () => Request> = {
 		message: () => this.#randomMessage(),
 		openSession: () => {

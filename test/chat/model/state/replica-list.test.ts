@@ -8,7 +8,9 @@ import {
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
 import type {ReplicaPlace} from '../../../../source/chat/model/state/types.ts';
 
-/** In `0 1 2-`, replica 2 is leaving. Each replica has a port of its own, unless it is written as in `3@0`. */
+/**
+ * In `0 1 2-`, replica 2 is leaving. Each replica has a port of its own, unless it is written as in `3@0`.
+ */
 const placesOf = (text: string): readonly ReplicaPlace[] =>
 	text.split(' ').map(word => {
 		const [id = 0, port = id] = word.match(/\d+/g)!.map(Number);

@@ -176,7 +176,8 @@ const tables: Record<string, Table> = {
 		grow: chat => chat.apply(chat.refer(0, {kind: 'edit', position: 1})),
 		size: ({references}) => references.edits[0]![1].length,
 	},
-	// Each message gets the 100 reactions that it can have, and one more. A thousand such messages fill the table.
+	// Each message gets the 100 reactions that it can have, and one more. A thousand such messages fill the
+	// table.
 	reactions: {
 		limit: 1000,
 		grow(chat) {

@@ -223,7 +223,9 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 	members.addDevice(deviceOf(phone), '', 'link', 0);
 	fixture.log.messages.push(messageAt(1, {target: {room: '@bob', readers: [sender.device]}}));
 
-	/** Sends a hello. `read` resolves with the number of messages that the client may read, or with its refusal. */
+	/**
+	 * Sends a hello. `read` resolves with the number of messages that the client may read, or with its refusal.
+	 */
 	async function connect(credentials: Credentials) {
 		const client = new TestClient(fixture.port);
 		const challenge = await client.next('challenge');
@@ -256,7 +258,10 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 const deviceOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
 
 describe('a guest whose session began before the chat was closed', () => {
-	/** Resolves with `accepted`, `busy` or the denial of one request. The guest has an invitation with this access. */
+	/**
+	 * Resolves with `accepted`, `busy` or the denial of one request. The guest has an invitation with this
+	 * access.
+	 */
 	async function outcomeOf(
 		request: ClientRequest,
 		{access = 'read' as Access, claimsName = true, isUpToDate = true, isSentByMember = false} = {},

@@ -540,8 +540,8 @@ describe('ClientEndpoint: protocol errors', () => {
 			members: [[person, 0, 0]],
 			gateways: [person],
 		});
-		// Wait for two updates: the second is sent by the endpoint's periodic sweep, which also updates the packet
-		// limit.
+		// Wait for two updates: the second is sent by the endpoint's periodic sweep, which also updates the
+		// packet limit.
 		for (const position of [1, 2]) {
 			endpoint.publisher.setServiceState({...healthyState, position});
 			await monitor.next('serviceState');

@@ -4,7 +4,9 @@ import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
 import {connectClient, startEndpoint} from './fixtures.ts';
 
-/** Subscribes bob to an endpoint that never sweeps. `events` collects his profiles and pages in their order. */
+/**
+ * Subscribes bob to an endpoint that never sweeps. `events` collects his profiles and pages in their order.
+ */
 async function startWithBob() {
 	const chat = new ReplicatedState({sessions: 1});
 	const credentials = newCredentials();

@@ -1,10 +1,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../../../source/chat/model/people/credentials.ts';
-import {
-	type DeviceReadMarks,
-	type ReadMarks,
-} from '../../../../source/chat/model/protocol/events.ts';
+import type {DeviceReadMarks, ReadMarks} from '../../../../source/chat/model/protocol/events.ts';
 import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';
 import {maxReaders} from '../../../../source/chat/model/protocol/limits.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';

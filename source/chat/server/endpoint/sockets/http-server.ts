@@ -19,7 +19,8 @@ export type PlainAnswer = {readonly status: number; readonly text: string};
 
 /**
  * Creates a replica's HTTP server, using TLS if a certificate is given. `answer` serves ordinary HTTP
- * requests and returns undefined for a 404. The quota covers all connections that have not proved the cluster secret.
+ * requests and returns undefined for a 404. The quota covers all connections that have not proved the cluster
+ * secret.
  */
 export function createReplicaHttpServer(
 	{untrusted, total}: ConnectionLimits,

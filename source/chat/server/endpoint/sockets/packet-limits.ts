@@ -9,7 +9,9 @@ import type {WorkScheduler} from '../work-scheduler.ts';
 const helloPacketBytes = 16_384;
 /** Bytes parsed per connection and scheduler turn. As tiny packets, they take milliseconds. */
 const turnBytes = 4096;
-/** Maximum JSON nesting depth. Valid events are nearly flat, and deeply nested arrays are very slow to parse. */
+/**
+ * Maximum JSON nesting depth. Valid events are nearly flat, and deeply nested arrays are very slow to parse.
+ */
 const maxDepth = 20;
 
 /** The private members of the `ws` frame receiver that this module relies on. */
@@ -73,7 +75,8 @@ export function scheduleReads(
 	receiver._write = (data, encoding, onHandled) => {
 		const usage = usageOf();
 		if (usage?.isTrusted) {
-			// The send queue drains only between turns, and a gateway that reconnects gets a packet for each of its users.
+			// The send queue drains only between turns, and a gateway that reconnects gets a packet for each of its
+			// users.
 			if (usage.isSlow) setImmediate(write, data, encoding, onHandled);
 			else write(data, encoding, onHandled);
 			return;
@@ -98,7 +101,10 @@ export function scheduleReads(
 const receiverOf = ({transport}: EngineConnection): Receiver =>
 	(transport as unknown as {readonly socket: {readonly _receiver: Receiver}}).socket._receiver;
 
-/** Sets one connection's maximum packet size. `ws` has only a server-wide option, but stores it per connection. */
+/**
+ * Sets one connection's maximum packet size. `ws` has only a server-wide option, but stores it per
+ * connection.
+ */
 export function setMaxPacketBytes(conn: EngineConnection, bytes: number): void {
 	const receiver = receiverOf(conn);
 	receiver._maxPayload = bytes;

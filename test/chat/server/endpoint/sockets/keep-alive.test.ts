@@ -10,8 +10,8 @@ const stepMs = 100;
 const fast = 10_000_000;
 
 /**
- * Connects through a proxy that, after the welcome, forwards this many bytes per second. Neither end learns that
- * the other has closed. Resolves with the first outcome of a probe that waits behind 100 KB of data.
+ * Connects through a proxy that, after the welcome, forwards this many bytes per second. Neither end learns
+ * that the other has closed. Resolves with the first outcome of a probe that waits behind 100 KB of data.
  */
 async function outcomeAt(up: number, down: number, behind: 'upload' | 'download'): Promise<string> {
 	const {endpoint, port} = await startEndpoint();
