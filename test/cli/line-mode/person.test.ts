@@ -45,6 +45,7 @@ describe('line mode during an outage', () => {
 		return chat;
 	}
 
+	// These three tests each wait for a timeout of 30 s, and overlap only within one block.
 	test.concurrent('opens, waits for longer than a pipe or --read-only does, and says how to leave', async () => {
 		const {cluster, directory, logThrough, hasShellRun} = await startJoinedChat();
 		const flags = ['', '--nick robert', '| cat'];
@@ -71,7 +72,6 @@ describe('line mode during an outage', () => {
 		expect(hasShellRun()).toBe(false);
 	});
 
-	// Beside the previous test, because both wait for the default timeout of 30 s.
 	test.concurrent('keeps entered lines for longer than a pipe does, and runs them in turn', async () => {
 		const {cluster, directory, openAndWrite, logThrough, hasShellRun} = await startChat();
 		const bob = await openAndWrite();
@@ -97,6 +97,19 @@ describe('line mode during an outage', () => {
 		expect(hasShellRun()).toBe(false);
 	});
 
+	test.concurrent('outlasts a read that fails because only a lagging replica answers', async () => {
+		const {cluster, eve, open, logThrough} = await startChat(1);
+		await cluster.untilCaughtUp();
+		await cluster.stop(2);
+		await eve.submit('question');
+		const bob = await open('--timeout 600');
+		await Promise.all([cluster.stop(0), cluster.stop(1)]);
+		await cluster.start(2);
+		await bob.ask('/reply 1 answer', /cannot read the chat log yet; your lines are waiting/);
+		await cluster.start(0);
+		expect(await logThrough('answer')).toEqual(['#main question', '#main answer']);
+	});
+
 	test.each(['', '--nick other'])('reports a changed certificate (%s)', async flags => {
 		const newKey = () => generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey;
 		const key = newKey();
@@ -117,19 +130,6 @@ describe('line mode during an outage', () => {
 });
 
 describe('an entered line', () => {
-	test('outlasts a read that fails because only a lagging replica answers', async () => {
-		const {cluster, eve, open, logThrough} = await startChat(1);
-		await cluster.untilCaughtUp();
-		await cluster.stop(2);
-		await eve.submit('question');
-		const bob = await open('--timeout 600');
-		await Promise.all([cluster.stop(0), cluster.stop(1)]);
-		await cluster.start(2);
-		await bob.ask('/reply 1 answer', /cannot read the chat log yet; your lines are waiting/);
-		await cluster.start(0);
-		expect(await logThrough('answer')).toEqual(['#main question', '#main answer']);
-	});
-
 	test.each([
 		['one', '2 lines were', true],
 		['/reply 1 one', '3 lines were', false],

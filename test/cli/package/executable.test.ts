@@ -150,7 +150,7 @@ describe('the single executable, without Node on the PATH', () => {
 	}, 180_000);
 
 	test('runs a scenario of the demo, whose replicas and clients are copies of itself', async () => {
-		const {stdout} = await run(temporaryDirectory(), ['demo', 'normal-operation']);
+		const {stdout} = await run(temporaryDirectory(), ['demo', 'normal-operation:5']);
 		expect(stdout).toContain('PASS');
 	}, 180_000);
 });
