@@ -126,7 +126,7 @@ export function describeDestination(conversation: string, {client}: ScreenInput)
 export const describeNextLine = ({conversation, unsure}: UiState, input: ScreenInput): string =>
 	unsure === null
 		? `the next line goes to ${describeDestination(conversation, input)}`
-		: 'text is held back until you choose a place with /msg NICK or /join #ROOM';
+		: 'text is held back until you choose a conversation with /msg NICK or /join #ROOM';
 
 const noReadMarks: ScreenInput['client']['readMarks'] = [];
 

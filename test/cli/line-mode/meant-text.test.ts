@@ -40,7 +40,7 @@ describe('the lines after a refused one', () => {
 			await bob.ask(first, /^held back as 1: .*head$/m);
 			await bob.waitUntil(/^it is kept as plain text, and will not run as a command$/m);
 			await bob.ask('one', /^held back as 2: one$/m);
-			await bob.ask('/status', /text is held back until you choose a place/);
+			await bob.ask('/status', /text is held back until you choose a conversation/);
 			await bob.ask('two', /^held back as 3: two$/m);
 			await bob.ask('/send 2', /^not sent: it may be private; \/msg NICK and then \/send 2/m);
 			bob.enter('/join #main', 'public');

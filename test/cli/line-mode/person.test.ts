@@ -241,7 +241,7 @@ describe('/msg with a text', () => {
 		const bob = await open();
 		await bob.ask('/status', /; the next line goes to #main;/);
 		bob.enter('/msg ann one', 'two', '/msg Ann three', '/msg #main aside', 'four', '/msg ann: invalid');
-		await bob.ask('/status', /; text is held back until you choose a place/);
+		await bob.ask('/status', /; text is held back until you choose a conversation/);
 		bob.enter('/msg nobody lost', 'lost too', '/join #main', 'last');
 		expect(await logThrough('last')).toEqual([
 			'@ann one',

@@ -173,7 +173,14 @@ const events: Record<
 	challenge: [wire.serverDecoders.challenge, fc.record({...identity, version, id, nonce})],
 	welcome: [
 		wire.serverDecoders.welcome,
-		fc.record({id, proof: fc.option(digest), serviceState, hasFaultInjection: fc.boolean()}),
+		fc.record({
+			id,
+			proof: fc.option(digest),
+			serviceState,
+			hasFaultInjection: fc.boolean(),
+			time: count,
+			foundings: fc.constantFrom(null, []),
+		}),
 	],
 	refused: [wire.serverDecoders.refused, reason],
 	results: [
