@@ -4,7 +4,7 @@ import type {Correspondents} from '../../source/chat/client/store/correspondents
 import {decodeDevices} from '../../source/chat/model/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/model/protocol/limits.ts';
 import {type Schema, validItems} from '../../source/chat/model/protocol/schema-parts.ts';
-import {namesOf} from '../../source/chat/model/state/group-names.ts';
+import {namesOf, namesSeveral} from '../../source/chat/model/state/group-names.ts';
 import {mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {isCount, isRandomId} from '../../source/common/checks.ts';
 import {safeLine} from '../../source/common/text/safe-text.ts';
@@ -249,8 +249,10 @@ export class ConversationFile {
 			...(savedMentions.length > 0 && {mentioning: savedMentions}),
 			notifyLevels: [...new Map([...savedLevels, ...changedLevels])],
 		});
-		// An open window of the previous release would miss a deletion, and take its groups for saved.
-		if (groups && isSaved) this.#groupFile.write(counted);
+		// Without this file, the previous release would count the groups' messages again. An open window of it
+		// would also miss a deletion, and take its groups for saved.
+		const hasGroups = groups !== undefined || merged.some(({name}) => namesSeveral(name));
+		if (hasGroups && isSaved) this.#groupFile.write(counted);
 	}
 }
 

@@ -110,6 +110,8 @@ test('a group from groups.json keeps its draft, its rank in the list and its peo
 		correspondents,
 		conversations: [main, group, ops],
 	} = JSON.parse(readFileSync(path, 'utf8'));
+	// The previous release counts the messages of groups from this position.
+	expect(JSON.parse(readFileSync(join(dirname(path), 'groups.json'), 'utf8'))).toEqual({position: 0});
 	const order = conversations.map(({name}) => name);
 	writeFileSync(path, JSON.stringify({position: 0, conversations: [main, ops]}));
 	writeFileSync(
