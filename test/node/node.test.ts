@@ -229,7 +229,9 @@ describe('startNode', () => {
 		const fourth = await start(port!, {join: [addressOf(ports[0]!)]});
 		await fourth.node.remove(addressOf(ports[1]!));
 		expect((await stopped.promise).message).toContain('was removed from its cluster');
-		expect(fourth.node.status().members.map(({address}) => address)).not.toContain(addressOf(ports[1]!));
+		// The removed node may learn of the decision before this one does.
+		const isListed = () => fourth.node.status().members.some(({address}) => address === addressOf(ports[1]!));
+		await pollUntil(() => !isListed(), 'the removal');
 	});
 
 	test('a node that is leaving refuses commands, and still serves reads', async () => {
