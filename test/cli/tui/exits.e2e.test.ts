@@ -16,8 +16,7 @@ beforeAll(async () => {
  */
 const trap = `
 	import {existsSync} from 'node:fs';
-	import {createRequire} from 'node:module';
-	const {EXIT_KIND, PROJECT} = process.env;
+	const {EXIT_KIND} = process.env;
 	let isArmed = false;
 	const boom = () => {
 		// React retries, so a render error has to persist.
@@ -26,8 +25,12 @@ const trap = `
 	};
 	const armed = work => (...given) => isArmed ? boom() : work(...given);
 	if (EXIT_KIND === 'render') {
-		const react = createRequire(PROJECT)('react/jsx-runtime');
-		react.jsx = armed(react.jsx);
+		// React is bundled, so only its calls to the language can be trapped.
+		const {map} = Array.prototype;
+		Array.prototype.map = function (...given) {
+			const isInOurComponent = isArmed && /main[.]js.*renderWithHooks/s.test(new Error().stack);
+			return isInOurComponent ? boom() : map.apply(this, given);
+		};
 	}
 	if (EXIT_KIND === 'draw') Date.now = armed(Date.now);
 	const timer = setInterval(() => {
@@ -76,7 +79,6 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 					EXIT_KIND: kind,
 					// The mouse setting is saved, and must not reach the other windows.
 					XDG_STATE_HOME: join(directory.path, `state-${kind}`),
-					PROJECT: resolve('package.json'),
 					NODE_OPTIONS: `--import ${join(directory.path, 'trap.mjs')}`,
 				},
 			});
