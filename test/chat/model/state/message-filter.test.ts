@@ -92,7 +92,7 @@ test('searching the raw bytes agrees with searching decoded messages', () => {
 	const found = {yes: 0, no: 0};
 	fc.assert(
 		fc.property(text, room, fc.array(fc.tuple(text, target), {maxLength: 4}), (query, place, all) => {
-			const messages = all.map(each => messageOf(...each));
+			const messages = all.map((each, index) => ({...messageOf(...each), position: 7 + index}));
 			for (const filter of [{text: query}, place && {room: place}, place && {room: place, text: query}]) {
 				if (!filter) continue;
 				const [inBytes, inMessages] = find(filter, ...messages);
