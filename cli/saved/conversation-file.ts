@@ -169,7 +169,7 @@ function mergeHistories(
 export class ConversationFile {
 	readonly problem: Promise<string>;
 	readonly #file: StateFile<Content>;
-	/** Where earlier releases have saved the groups. The next `write` moves them to the main file. */
+	/** The file in which earlier releases have saved groups. `write` leaves only a position in it. */
 	readonly #groupFile: StateFile<Content>;
 	readonly #correspondents: Correspondents;
 	/** This window's conversations as it last read or saved them. */

@@ -1,4 +1,4 @@
-/** What the reducer asks its host to do. Results come back as a `UiEvent`. */
+/** The effects that the reducer asks its host to perform. Their results come back as a `UiEvent`. */
 import type {ReadRequest} from '../chat/model/protocol/events.ts';
 import type {Destination, Target} from '../chat/model/state/types.ts';
 import type {SafeText} from '../common/text/safe-text.ts';

@@ -4,8 +4,8 @@ import type {PeopleList, Presence, Profile, RenamedPeople, Roster} from '../../m
 import {Correspondents} from './correspondents.ts';
 
 /**
- * Who is present, who is a member, and what they are called. The slot of `renames` never decreases, so a
- * failover to a lagging replica does not rewind it.
+ * The presence list, the members and their nicks, as a client knows them. The slot of `renames` never
+ * decreases, so a failover to a lagging replica does not rewind it.
  */
 export class KnownPeople {
 	/** The presence list as received. */

@@ -10,8 +10,8 @@ export type Asker =
 	| {readonly kind: 'removed'}
 	| {
 			/**
-			 * Of those who are not members, an `operator` holds the cluster secret, an open chat has `admitted`
-			 * others, and the rest are `uninvited`.
+			 * The asker's rights. A non-member is an `operator` with the cluster secret, `admitted` in an open
+			 * chat, and otherwise `uninvited`.
 			 */
 			readonly kind: 'member' | 'operator' | 'admitted' | 'uninvited';
 			readonly person: string;
