@@ -33,7 +33,7 @@ describe('the test environment', () => {
 		expect(names).toContain('REQUIRE_TOOLS');
 		// The tests that read these also set them.
 		expect(new Set(names.filter(isUnknown))).toEqual(
-			new Set(['EXIT_KIND', 'FORCE_COLOR', 'PROJECT', 'VISUAL']),
+			new Set(['EXIT_KIND', 'FORCE_COLOR', 'VISUAL']),
 		);
 	});
 
