@@ -80,11 +80,13 @@ describe('ClientEndpoint: handshake', () => {
 		await until(() => endpoint.clients === 0);
 	});
 
-	test('counts only clients', async () => {
+	test('counts only clients, and only while they are connected', async () => {
 		const {port, endpoint} = await startEndpoint();
 		for (const connect of [connectClient, connectMonitor, connectClient, connectAdministrator])
 			await connect(port);
 		expect(endpoint.clients).toBe(2);
+		await endpoint.close();
+		expect(endpoint.clients).toBe(0);
 	});
 
 	test('sends a new nonce to each connection', async () => {

@@ -442,6 +442,21 @@ describe('ChatLog on a failing disk', () => {
 		await log.close();
 	});
 
+	test('puts marks only at the ends of written slots', async () => {
+		const {log} = await openOn([1e6, 1e6, new Error('EIO')]);
+		// Each batch is longer than a section.
+		const slots = slotsOf(Array.from({length: 299}, () => textOfBytes(1000)));
+		for (const from of [0, 100, 200]) {
+			for (const {logText, end} of slots.slice(from, from + 100)) log.append(logText, end, () => {});
+			await log.written();
+		}
+
+		const marks = log.marks.slice(1).map(({summary: _, ...point}) => point);
+		expect(marks.length).toBeGreaterThan(1);
+		expect(slots.slice(0, 200).map(({end}) => end)).toEqual(expect.arrayContaining(marks));
+		await log.close();
+	});
+
 	test.each([
 		{
 			outcome: Object.assign(new Error('ENOSPC: no space left on device'), {code: 'ENOSPC'}),
