@@ -32,9 +32,7 @@ describe('the test environment', () => {
 			.flatMap(read => read.match(/\b[A-Z][A-Z\d_]+\b/g) ?? []);
 		expect(names).toContain('REQUIRE_TOOLS');
 		// The tests that read these also set them.
-		expect(new Set(names.filter(isUnknown))).toEqual(
-			new Set(['EXIT_KIND', 'FORCE_COLOR', 'VISUAL']),
-		);
+		expect(new Set(names.filter(isUnknown))).toEqual(new Set(['EXIT_KIND', 'FORCE_COLOR', 'VISUAL']));
 	});
 
 	test('has an empty home directory, which child processes inherit', () => {
