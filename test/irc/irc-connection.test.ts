@@ -6,7 +6,7 @@ import {IrcConnection, type IrcHost} from '../../source/irc/irc-connection.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {pollUntil} from '../support/wait.ts';
 
-/** What a connection needs of its gateway before it registers. */
+/** A stub gateway, with only the members that an unregistered connection uses. */
 const host = {linesPerSecond: 1_000_000, outputDelayMs: 0, onEnded() {}, onClosed() {}} as unknown as IrcHost;
 
 async function open() {
