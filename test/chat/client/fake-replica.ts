@@ -1,5 +1,4 @@
 import {createServer, type Server as HttpServer} from 'node:http';
-import type {AddressInfo} from 'node:net';
 import {Server, type Socket} from 'socket.io';
 import {
 	decodeRequests,
@@ -27,6 +26,7 @@ import type {
 	RequestResult,
 } from '../../../source/chat/model/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readFrom} from '../../support/message-reader.ts';
@@ -176,6 +176,7 @@ export class FakeReplica {
 
 	/** Starts listening. A restarted replica reuses its port. */
 	async start(): Promise<void> {
+		this.port ||= (await freePorts(1))[0]!;
 		const http = createServer();
 		const server = new Server<ClientToServer, ServerToClient>(http, {
 			path: paths.clients,
@@ -184,7 +185,6 @@ export class FakeReplica {
 		});
 		server.on('connection', socket => this.#onConnection(socket));
 		await new Promise<void>(resolve => http.listen(this.port, '127.0.0.1', resolve));
-		this.port = (http.address() as AddressInfo).port;
 		this.#http = http;
 		this.#server = server;
 	}

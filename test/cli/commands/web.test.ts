@@ -2,11 +2,13 @@ import {X509Certificate} from 'node:crypto';
 import {once} from 'node:events';
 import {chmodSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
 import {get} from 'node:https';
+import {createServer} from 'node:net';
 import {join} from 'node:path';
 import {connect} from 'node:tls';
 import {describe, expect, test} from '@jest/globals';
 import {ownCertificate} from '../../../source/chat/device/own-certificate.ts';
-import {onCleanup} from '../../support/cleanup.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {TestDirectory, TestProcess, waitUntil} from '../test-process.ts';
 
 /** Starts a chat and `paxos-chat web`. The link that it returns leads to the printed port on loopback. */
@@ -83,8 +85,10 @@ describe.each([
 			onCleanup(async () => void (await command.stop('SIGKILL')));
 			return command;
 		};
+		const [port] = await freePorts(1);
 		const serve = async (...flags: readonly string[]) => {
-			const web = launch(['web', '--listen', '127.0.0.1:0', '--keep-link', ...flags]);
+			const address = flags.includes('--listen') ? [] : ['--listen', `127.0.0.1:${port}`];
+			const web = launch(['web', ...address, '--keep-link', ...flags]);
 			await waitUntil(
 				() => web.stdout.includes('\n'),
 				() => `the link; ${web.stderr}`,
@@ -108,8 +112,23 @@ describe.each([
 		expect((await launch(['revoke', 'web']).exited).code).toBe(0);
 		expect(await web.exited).toMatchObject({code: 1, stderr: expect.stringContaining('was revoked')});
 		const next = (await serve()).link;
-		expect(next.port).toBe(link.port);
 		expect((await fetch(new URL(`events${link.search}`, next))).status).toBe(403);
+	}, 120_000);
+
+	test('keeps the port that the system has chosen, while that is free', async () => {
+		const {nextLink, serve, stored} = await startChat();
+		const anyPort = ['--listen', '127.0.0.1:0'];
+		const link = new URL(await nextLink(...anyPort));
+		// Another test may get the system's port at any moment, so a reserved one takes its place.
+		const reserved = `${(await freePorts(1))[0]}`;
+		writeFileSync(stored('web-port'), readFileSync(stored('web-port'), 'utf8').replace(link.port, reserved));
+		link.port = reserved;
+		expect(await nextLink(...anyPort)).toBe(link.href);
+
+		await once(closeAfterTest(createServer()).listen(Number(reserved), '127.0.0.1'), 'listening');
+		const next = (await serve(...anyPort)).link;
+		expect(next.port).not.toBe(reserved);
+		expect(next.search).toBe(link.search);
 	}, 120_000);
 
 	test('is not the default one, which ends with its command, even if that is killed', async () => {

@@ -7,6 +7,7 @@ import {chatCodecs} from '../../../source/chat/model/protocol/peer-codec.ts';
 import {firstLogVersion} from '../../../source/chat/model/state/log-version.ts';
 import {AccessLog} from '../../../source/common/sockets/access-log.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {PeerTransport, type SideChannel} from '../../../source/replication/peers/peer-transport.ts';
 import {systemHost} from '../../../source/replication/system-environment.ts';
 import type {Network, PeerAddress} from '../../../source/replication/wire/network.ts';
@@ -67,8 +68,9 @@ export class TestPeer {
 		});
 	}
 
-	/** Creates a peer that listens on this port, by default any free one. */
-	static async listen(id: ReplicaId, port = 0): Promise<TestPeer> {
+	/** Creates a peer that listens on the port of a former one, or on a new port that stays reserved. */
+	static async listen(id: ReplicaId, formerPort?: number): Promise<TestPeer> {
+		const port = formerPort ?? (await freePorts(1))[0];
 		const http = createServer((_request, response) => response.writeHead(404).end());
 		await new Promise<void>((resolve, reject) => {
 			http.once('error', reject);

@@ -2,6 +2,7 @@ import {once} from 'node:events';
 import {createServer} from 'node:http';
 import {describe, expect} from '@jest/globals';
 import type {Page} from 'playwright-core';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {chapters} from '../../../web/playground/lesson/story.ts';
 import {TestDirectory, waitUntil} from '../../cli/test-process.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
@@ -35,8 +36,9 @@ async function start() {
 	];
 	const input = requests.map(request => `${JSON.stringify(request)}\n`).join('');
 	expect((await directory.run(['--json'], input)).code).toBe(0);
-	const serve = async () => {
-		const web = directory.start(['web', '--listen', '127.0.0.1:0', '--keep-link']);
+	const [reserved] = await freePorts(1);
+	const serve = async (port = reserved) => {
+		const web = directory.start(['web', '--listen', `127.0.0.1:${port}`, '--keep-link']);
 		await waitUntil(() => web.stdout.includes('\n'), 'the link');
 		return web;
 	};
@@ -116,7 +118,7 @@ testInBrowser(
 			response.writeHead(200, {connection: 'close'}).end(await challenge.text());
 		});
 		await once(closeAfterTest(successor).listen(Number(link.port), link.hostname), 'listening');
-		const next = (await serve()).stdout.trim();
+		const next = (await serve(0)).stdout.trim();
 		expect(new URL(next).search).toBe(link.search);
 		restarted.resolve(next);
 		const findStreamRequest = () => requests.find(({url}) => url.startsWith('/events'));
