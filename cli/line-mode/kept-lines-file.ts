@@ -13,7 +13,8 @@ export function keptLinesIn(file: OutboxFile | undefined): LineScreenOptions['ke
 	const groups = Map.groupBy(file?.entries ?? [], ({sinceMs, target}) => `${sinceMs} ${target?.room}`);
 	return {
 		lines: Array.from(groups.values(), entries => ({
-			conversation: entries[0]!.delivery.state === 'failed' ? null : (entries[0]!.target?.room ?? mainRoom),
+			conversation: entries[0]!.target?.room ?? mainRoom,
+			isUnsure: entries[0]!.delivery.state === 'failed',
 			cluster: entries[0]!.cluster,
 			texts: entries.map(({text}) => text),
 		})),
@@ -24,13 +25,16 @@ export function keptLinesIn(file: OutboxFile | undefined): LineScreenOptions['ke
 	};
 }
 
-const toEntries = ({conversation, cluster, texts}: KeptLines, sinceMs: number): readonly OutboxEntry[] =>
+const toEntries = (
+	{conversation, isUnsure, cluster, texts}: KeptLines,
+	sinceMs: number,
+): readonly OutboxEntry[] =>
 	texts.map(text => ({
 		id: randomBytes(16).toString('hex'),
 		nick: '',
 		text,
-		target: targetOf(conversation ?? mainRoom),
+		target: targetOf(conversation),
 		sinceMs,
 		cluster,
-		delivery: conversation === null ? {state: 'failed', reason: 'may be private'} : {state: 'queued'},
+		delivery: isUnsure ? {state: 'failed', reason: 'may be private'} : {state: 'queued'},
 	}));

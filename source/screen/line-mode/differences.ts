@@ -45,6 +45,7 @@ import {
 } from './commands.ts';
 import type {TypedLine} from './draft.ts';
 import {openerOf} from './held-advice.ts';
+import type {Destination} from './held-lines.ts';
 
 /** The result of an event or a line. */
 export type LineResult = UpdateResult & {
@@ -70,8 +71,7 @@ export type Listing =
 export type Held = {
 	/** The line in the form in which /send enters it. */
 	readonly line: TypedLine;
-	/** See `KeptLines.conversation`. */
-	readonly conversation: string | null;
+	readonly destination: Destination;
 	/** Describes the effect of /send, if it does not simply send the line. */
 	readonly action?: string;
 	/** Set if the line is held only because the destination is unsure. */
@@ -165,7 +165,7 @@ export function onLine(
 	if (state.unsure !== null && needsDestination(line, parsed, input)) {
 		const held = {
 			line: {...line, hasStrayKey: false},
-			conversation: destinationOf(state),
+			destination: destinationOf(state),
 			isFollower: true,
 		} as const;
 		return {...answer(state), held};
@@ -178,7 +178,7 @@ export function onLine(
 		const next = mayHidePrivateCommand(line.text) ? withUnsureDestination(state) : state;
 		return {
 			...answer(next, reason),
-			held: {line: {...line, hasStrayKey: false}, conversation: destinationOf(next)},
+			held: {line: {...line, hasStrayKey: false}, destination: destinationOf(next)},
 		};
 	}
 
@@ -186,9 +186,10 @@ export function onLine(
 	return line.text.trim() === '' ? answer(state) : enter(state, line, parsed, input);
 }
 
-/** Returns where the user believes a text to go; see `KeptLines.conversation`. */
-export const destinationOf = (state: UiState): string | null =>
-	state.unsure === null ? state.conversation : null;
+export const destinationOf = ({conversation, unsure}: UiState): Destination => ({
+	conversation,
+	isUnsure: unsure !== null,
+});
 
 const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
@@ -248,19 +249,20 @@ function refuse(
 		parsed.type === 'command'
 			? parsed.values.texts.text !== undefined
 			: line.text.trim().split(/\s+/).length >= words;
-	const conversation = destinationOf(next);
-	if (!hasText || (conversation?.startsWith('#') && !original)) return answer(next, reason);
+	const destination = destinationOf(next);
+	const isPublic = !destination.isUnsure && destination.conversation.startsWith('#');
+	if (!hasText || (isPublic && !original)) return answer(next, reason);
 	// A command that names no existing conversation would only be refused again, so it can be sent only as a
 	// text.
 	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || original);
 	if (canRun)
 		return {
 			...answer(next, reason),
-			held: {line, conversation, action: 'tries it again, once that is resolved'},
+			held: {line, destination, action: 'tries it again, once that is resolved'},
 		};
 	return {
 		...answer(next, reason, 'it is kept as plain text, and will not run as a command'),
-		held: {line: {text: `/${line.text}`, isConfirmed: true}, conversation},
+		held: {line: {text: `/${line.text}`, isConfirmed: true}, destination},
 	};
 }
 
@@ -292,7 +294,9 @@ function enter(
 		// A line that turns out to be a command must pass through `onCommand` like a typed one.
 		line:
 			as === 'command' && parsed.type === 'text' ? {text: text.trimStart()} : {...line, isConfirmed: true},
-		conversation: as === 'message' && startsPrivately(text) ? null : destinationOf(state),
+		destination: destinationOf(
+			as === 'message' && startsPrivately(text) ? withUnsureDestination(state) : state,
+		),
 		action: `answers "${confirmLabel}"`,
 	};
 	return {...answer(withQuestionedLine(state, line, input), `not sent: ${question}`), held};

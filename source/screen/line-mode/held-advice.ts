@@ -3,21 +3,27 @@
  * `describeDestination`.
  */
 
+import type {Destination} from './held-lines.ts';
+
 const adviceOnForce = (number: number, action: string): string =>
 	`/send ${number}! (with the exclamation mark) ${action}`;
 
-const adviceOnPrivate = (number: number, here: string): string =>
-	`/msg NICK and then /send ${number} sends it privately, and ${adviceOnForce(number, `sends it to ${here}`)}`;
+/** Says how to send a line that was typed in `conversation`, but may be for another. */
+const adviceOnUnsure = (number: number, conversation: string, here: string): string =>
+	conversation.startsWith('@')
+		? `${openerOf(conversation)} and then /send ${number} sends it there; for anybody else, /msg NICK and then /send ${number} asks first`
+		: `/msg NICK and then /send ${number} sends it privately, and ${adviceOnForce(number, `sends it to ${here}`)}`;
 
 /** Says how to go on with a group; see `Held` for the other parameters. */
 export function adviceOnHeld(
 	number: number,
-	conversation: string | null,
+	{conversation, isUnsure}: Destination,
 	here: string,
 	action?: string,
 ): string {
-	const forUnknown = action === undefined ? adviceOnPrivate(number, here) : adviceOnForce(number, action);
-	const send = conversation === null ? forUnknown : `/send ${number} ${action ?? `sends it to ${here}`}`;
+	const forUnsure =
+		action === undefined ? adviceOnUnsure(number, conversation, here) : adviceOnForce(number, action);
+	const send = isUnsure ? forUnsure : `/send ${number} ${action ?? `sends it to ${here}`}`;
 	return `${send}; /drop ${number} discards it`;
 }
 
@@ -25,14 +31,14 @@ export function adviceOnHeld(
 export const adviceOnKept = (number: number, conversation: string): string =>
 	`to go on there, enter ${openerOf(conversation)} and then /send ${number}; /drop ${number} discards the text`;
 
-export const refusalOfUnknown = (number: number, here: string): string =>
-	`it may be private; ${adviceOnPrivate(number, here)}`;
+export const refusalOfUnsure = (number: number, typedIn: string, here: string): string =>
+	`it may be ${typedIn.startsWith('@') ? 'for somebody else' : 'private'}; ${adviceOnUnsure(number, typedIn, here)}`;
 
 export const refusalOfReference = (number: number): string =>
 	`its message number may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
 
 export const refusalOfMoved = (number: number, typedIn: string, there: string, here: string): string =>
-	`it was typed for ${there}; ${openerOf(typedIn)} goes back there, and ${adviceOnForce(number, `sends it to ${here}`)}`;
+	`it was typed while you wrote to ${there}; ${openerOf(typedIn)} goes back there, and ${adviceOnForce(number, `sends it to ${here}`)}`;
 
 export const openerOf = (conversation: string): string =>
 	conversation.startsWith('@') ? `/msg ${conversation.slice(1)}` : `/join ${conversation}`;

@@ -2,19 +2,21 @@ import {keptTextOf} from '../input-history.ts';
 import {refersToMessage, sharedCommandOf} from './commands.ts';
 import type {TypedLine} from './draft.ts';
 
+/** Where a line was typed. */
+export type Destination = {
+	readonly conversation: string;
+	/** Whether the line may instead be for a private conversation that was never reached. */
+	readonly isUnsure: boolean;
+};
+
 /** Lines that were not sent, in the form in which they outlast their window. */
-export type KeptLines = {
-	/**
-	 * The conversation that they were typed in, or null if they may be for a private one that was never
-	 * reached.
-	 */
-	readonly conversation: string | null;
+export type KeptLines = Destination & {
 	/** The id of the cluster that their message numbers refer to, or null if none was reached. */
 	readonly cluster: string | null;
 	readonly texts: readonly string[];
 };
 
-type Group = Pick<KeptLines, 'conversation'> & {
+type Group = Destination & {
 	readonly lines: TypedLine[];
 	/** Set if an earlier window has left the lines. */
 	readonly origin?: Pick<KeptLines, 'cluster'>;
@@ -29,9 +31,9 @@ export class HeldLines {
 	#lastNumber = 0;
 
 	constructor(kept: readonly KeptLines[]) {
-		for (const {conversation, cluster, texts} of kept) {
+		for (const {cluster, texts, ...destination} of kept) {
 			const lines = texts.map(text => ({text}));
-			this.#groups.set(++this.#lastNumber, {conversation, lines, origin: {cluster}});
+			this.#groups.set(++this.#lastNumber, {...destination, lines, origin: {cluster}});
 		}
 	}
 
@@ -47,11 +49,11 @@ export class HeldLines {
 	/**
 	 * Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group.
 	 */
-	add(line: TypedLine, conversation: string | null, number = 0): number {
+	add(line: TypedLine, destination: Destination, number = 0): number {
 		const group = this.#groups.get(number);
 		group?.lines.push(line);
 		if (group) return number;
-		this.#groups.set(++this.#lastNumber, {conversation, lines: [line]});
+		this.#groups.set(++this.#lastNumber, {...destination, lines: [line]});
 		return this.#lastNumber;
 	}
 
@@ -69,8 +71,8 @@ export class HeldLines {
 	}
 
 	toKept(cluster: string | null): readonly KeptLines[] {
-		return Array.from(this.#groups.values(), ({conversation, lines, origin}) => ({
-			conversation,
+		return Array.from(this.#groups.values(), ({lines, origin, ...destination}) => ({
+			...destination,
 			cluster: origin ? origin.cluster : cluster,
 			texts: lines.map(keptTextOf),
 		}));

@@ -41,7 +41,7 @@ import {
 	adviceOnKept,
 	refusalOfMoved,
 	refusalOfReference,
-	refusalOfUnknown,
+	refusalOfUnsure,
 } from './held-advice.ts';
 import {HeldLines, type KeptLines} from './held-lines.ts';
 
@@ -362,44 +362,46 @@ export class LineScreen {
 	}
 
 	#send(number: number, isForced: boolean): void {
-		const {conversation} = this.#held.groups.get(number)!;
-		const typedIn = conversation && this.#state.renames.conversationOf(conversation);
+		const {conversation, isUnsure} = this.#held.groups.get(number)!;
+		const typedIn = this.#state.renames.conversationOf(conversation);
 		const refusal = this.#refusalToSend(number, typedIn, isForced);
 		// A yes counts only for the conversation that the question was about.
-		const isElsewhere = typedIn !== null && typedIn !== this.#state.conversation;
+		const isElsewhere = !isUnsure && typedIn !== this.#state.conversation;
 		const again = (line: TypedLine) => (isElsewhere ? {...line, isConfirmed: false} : line);
 		if (refusal === null) this.#waiting.unshift(...this.#release(number).map(again));
 		else this.#options.print(`not sent: ${refusal}`);
 	}
 
-	#refusalToSend(number: number, typedIn: string | null, isForced: boolean): string | null {
+	#refusalToSend(number: number, typedIn: string, isForced: boolean): string | null {
 		if (this.#held.isOutdated(number, this.#options.cluster()))
 			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
 		const {conversation} = this.#state;
-		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.input);
+		const {lines, isUnsure} = this.#held.groups.get(number)!;
+		const first = parseTypedLine(lines[0]!, this.input);
 		const editsLast =
 			first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
-		if (editsLast && typedIn !== conversation)
+		if (editsLast && (isUnsure || typedIn !== conversation))
 			return `its /edit could change another message than you meant; type it again, and /drop ${number}`;
-		if (isForced || typedIn === conversation || typedIn?.startsWith('#')) return null;
-		if (typedIn !== null)
+		if (isForced) return null;
+		if (isUnsure && first.type === 'command' && refersToMessage(first.name))
+			return refusalOfReference(number);
+		if (typedIn.startsWith('@') && typedIn !== conversation)
 			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.input), this.#here);
-		if (first.type === 'command' && refersToMessage(first.name)) return refusalOfReference(number);
-		return this.#isDestinationChosen && conversation.startsWith('@')
+		return !isUnsure || (this.#isDestinationChosen && conversation.startsWith('@'))
 			? null
-			: refusalOfUnknown(number, this.#here);
+			: refusalOfUnsure(number, typedIn, this.#here);
 	}
 
 	get #here(): string {
 		return describeDestination(this.#state.conversation, this.input);
 	}
 
-	#hold({line, conversation, action, isFollower}: Held, typed: TypedLine): void {
+	#hold({line, destination, action, isFollower}: Held, typed: TypedLine): void {
 		const {print} = this.#options;
 		const read = isFollower && typed.read;
 		const paste = read !== undefined && read === this.#lastHeld?.read ? this.#lastHeld.number : undefined;
 		if (isFollower && paste === undefined) print(`not sent: ${describeNextLine(this.#state, this.input)}`);
-		const number = this.#held.add(line, conversation, paste);
+		const number = this.#held.add(line, destination, paste);
 		this.#lastHeld = {number, read};
 		print(`held back as ${number}: ${safeLine(typed.text)}`);
 		if (isFollower) this.#unexplained.add(number);
@@ -408,24 +410,21 @@ export class LineScreen {
 
 	#explain(number: number, action?: string): void {
 		const group = this.#held.groups.get(number);
-		if (group) this.#options.print(adviceOnHeld(number, group.conversation, this.#here, action));
+		if (group) this.#options.print(adviceOnHeld(number, group, this.#here, action));
 	}
 
 	#showKept(): void {
 		if (this.#hasShownKept) return;
 		this.#hasShownKept = true;
 		const {print} = this.#options;
-		for (const [number, {conversation, lines, origin}] of this.#held.groups) {
+		for (const [number, group] of this.#held.groups) {
+			const {conversation, isUnsure, lines, origin} = group;
 			if (!origin) continue;
-			const when = conversation && `while you wrote to ${describeDestination(conversation, this.input)}`;
-			print(`not sent before the window closed, ${when ?? 'and possibly private'}:`);
+			const when = `while you wrote to ${describeDestination(conversation, this.input)}`;
+			print(`not sent before the window closed, ${isUnsure ? 'and possibly private' : when}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
 			const action = refersToMessage(sharedCommandOf(lines[0]!)) ? 'tries it again' : undefined;
-			print(
-				conversation === null
-					? adviceOnHeld(number, null, this.#here, action)
-					: adviceOnKept(number, conversation),
-			);
+			print(isUnsure ? adviceOnHeld(number, group, this.#here, action) : adviceOnKept(number, conversation));
 		}
 	}
 
@@ -454,7 +453,7 @@ export class LineScreen {
 	#save(): void {
 		const cluster = this.#options.cluster();
 		const texts = this.#waitingTexts;
-		const waiting = texts.length === 0 ? [] : [{conversation: destinationOf(this.#state), cluster, texts}];
+		const waiting = texts.length === 0 ? [] : [{...destinationOf(this.#state), cluster, texts}];
 		const lines = [...this.#held.toKept(cluster), ...waiting];
 		const content = JSON.stringify(lines);
 		if (content !== this.#saved) this.#options.kept.save(lines);

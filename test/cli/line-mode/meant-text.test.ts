@@ -55,6 +55,26 @@ describe('the lines after a refused one', () => {
 		},
 	);
 
+	test('leave the private conversation in which they were typed only when confirmed, also in a later window', async () => {
+		const {open, logThrough} = await startChat();
+		const first = await open();
+		await first.ask('/msg ann', /^writing to ann, privately/m);
+		await first.ask('/foo bar', /foo/);
+		await first.ask('one', /^\/msg ann and then \/send 1 sends it there; .* \/send 1 asks first; /m);
+		await first.ask('two', /^held back as 2: two$/m);
+		first.enter('/quit');
+		await first.untilEnd();
+
+		const bob = await open();
+		bob.enter('/msg eve');
+		await bob.ask(
+			'/send 1',
+			/^not sent: it was typed while you wrote to ann, .*\/send 1! .* to eve, privately$/m,
+		);
+		bob.enter('/send 1!', '/msg ann', '/send 2');
+		expect(await logThrough('two')).toEqual(['@eve one', '@ann two']);
+	});
+
 	test('are not held if the line has named nobody', async () => {
 		const {open, logThrough} = await startChat();
 		const bob = await open();
@@ -204,7 +224,7 @@ describe('text that is not sent when the window closes', () => {
 		await bob.waitUntil(
 			/held back as 1: held.*held back as 2: draft.*\/resend 1 sends it to ann, privately/s,
 		);
-		await bob.ask('/send 1', /^not sent: it was typed for ann, privately/m);
+		await bob.ask('/send 1', /^not sent: it was typed while you wrote to ann, privately/m);
 		bob.enter('/resend 1', '/msg ann', '/send 1', '/send 2');
 		expect(await logThrough('draft')).toEqual(['#main hello', '@ann queued', '@ann held', '@ann draft']);
 	});
