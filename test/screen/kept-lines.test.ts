@@ -3,19 +3,49 @@ import {onCleanup} from '../support/cleanup.ts';
 import {noon, parseKeyScript} from './fixtures.ts';
 import {LineModeInChat} from './line-mode-in-chat.ts';
 
-test('a refused /edit that an earlier window has left is offered for another try, not for sending', async () => {
+/** Opens line mode on a message from bob. `type` and `reopen` return what they have made it print. */
+async function openChat() {
 	jest.useFakeTimers({now: noon, doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate']});
 	onCleanup(() => void jest.useRealTimers());
 	const chat = new LineModeInChat(() => {});
-	chat.open('bob', 'bob');
+	onCleanup(() => chat.close());
+	const outputOf = async (act: () => void) => {
+		chat.output.length = 0;
+		act();
+		await jest.advanceTimersByTimeAsync(1000);
+		return [...chat.output];
+	};
+	for (const nick of ['bob', 'carol']) chat.open(nick, nick);
 	chat.post('bob', '@alice', 'hello');
-	chat.publishMessages();
-	await jest.advanceTimersByTimeAsync(1000);
-	for (const key of parseKeyScript("'/edit 1 mine' enter")) chat.dispatch({type: 'key', key});
-	await jest.advanceTimersByTimeAsync(1000);
-	chat.output.length = 0;
-	chat.reopen(false);
-	await jest.advanceTimersByTimeAsync(1000);
-	expect(chat.output).toContain('/send 1! (with the exclamation mark) tries it again; /drop 1 discards it');
-	chat.close();
+	await outputOf(() => chat.publishMessages());
+	const type = (script: string) =>
+		outputOf(() => {
+			for (const key of parseKeyScript(script)) chat.dispatch({type: 'key', key});
+		});
+	return {type, reopen: () => outputOf(() => chat.reopen(false))};
+}
+
+const anotherTry = '/send 1! (with the exclamation mark) tries it again; /drop 1 discards it';
+
+test('a refused /edit that an earlier window has left is offered for another try, not for sending', async () => {
+	const {type, reopen} = await openChat();
+	await type("'/edit 1 mine' enter");
+	expect(await reopen()).toContain(anotherTry);
+});
+
+test.each(['/msg carol', '/reply 1'])('"%s" with an arrow key is offered for another try', async command => {
+	const {type, reopen} = await openChat();
+	await type("'/msg bob' enter");
+	expect(await type(`'${command} hi' left enter`)).toContain(anotherTry);
+	expect(await reopen()).toContain(anotherTry);
+});
+
+test('the advice after a slip does not lead back to the conversation that the user has tried to leave', async () => {
+	const {type} = await openChat();
+	await type("'/msg bob' enter");
+	expect((await type("'/mgs carol hi' enter")).at(-1)).toMatch(/^if it is not for bob, enter \/msg NICK/);
+	await type("'/msg carol' enter");
+	expect(await type("'/send 1' enter")).toEqual([
+		'not sent: it was typed while you wrote to bob, privately; /send 1! (with the exclamation mark) sends it to carol, privately',
+	]);
 });

@@ -11,7 +11,7 @@ const adviceOnForce = (number: number, action: string): string =>
 /** Says how to send a line that was typed in `conversation`, but may be for another. */
 const adviceOnUnsure = (number: number, conversation: string, here: string): string =>
 	conversation.startsWith('@')
-		? `${openerOf(conversation)} and then /send ${number} sends it there; for anybody else, /msg NICK and then /send ${number} asks first`
+		? `if it is not for ${conversation.slice(1)}, enter /msg NICK and /send ${number}, and confirm; if it is, enter ${openerOf(conversation)} and /send ${number}`
 		: `/msg NICK and then /send ${number} sends it privately, and ${adviceOnForce(number, `sends it to ${here}`)}`;
 
 /** Says how to go on with a group; see `Held` for the other parameters. */
@@ -37,8 +37,14 @@ export const refusalOfUnsure = (number: number, typedIn: string, here: string): 
 export const refusalOfReference = (number: number): string =>
 	`its message number may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
 
-export const refusalOfMoved = (number: number, typedIn: string, there: string, here: string): string =>
-	`it was typed while you wrote to ${there}; ${openerOf(typedIn)} goes back there, and ${adviceOnForce(number, `sends it to ${here}`)}`;
+export function refusalOfMoved(number: number, typedIn: Destination, there: string, here: string): string {
+	const back = `${openerOf(typedIn.conversation)} goes back there`;
+	const force = adviceOnForce(number, `sends it to ${here}`);
+	// Whoever has chosen other people after a slip must not be led back to the wrong ones.
+	return typedIn.isUnsure && !here.startsWith('#')
+		? `it was typed while you wrote to ${there}; ${force}`
+		: `it was typed while you wrote to ${there}; ${back}, and ${force}`;
+}
 
 export const openerOf = (conversation: string): string =>
 	conversation.startsWith('@') ? `/msg ${conversation.slice(1)}` : `/join ${conversation}`;

@@ -43,7 +43,7 @@ import {
 	refusalOfReference,
 	refusalOfUnsure,
 } from './held-advice.ts';
-import {HeldLines, type KeptLines} from './held-lines.ts';
+import {type Destination, HeldLines, type KeptLines} from './held-lines.ts';
 
 /**
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
@@ -362,9 +362,8 @@ export class LineScreen {
 	}
 
 	#send(number: number, isForced: boolean): void {
-		const {conversation, isUnsure} = this.#held.groups.get(number)!;
-		const typedIn = this.#state.renames.conversationOf(conversation);
-		const refusal = this.#refusalToSend(number, typedIn, isForced);
+		const {conversation: typedIn, isUnsure} = this.#typedIn(number);
+		const refusal = this.#refusalToSend(number, isForced);
 		// A yes counts only for the conversation that the question was about.
 		const isElsewhere = !isUnsure && typedIn !== this.#state.conversation;
 		const again = (line: TypedLine) => (isElsewhere ? {...line, isConfirmed: false} : line);
@@ -372,12 +371,19 @@ export class LineScreen {
 		else this.#options.print(`not sent: ${refusal}`);
 	}
 
-	#refusalToSend(number: number, typedIn: string, isForced: boolean): string | null {
+	/** Returns where a group was typed, with the latest known nicks. */
+	#typedIn(number: number): Destination {
+		const {conversation, isUnsure} = this.#held.groups.get(number)!;
+		return {conversation: this.#state.renames.conversationOf(conversation), isUnsure};
+	}
+
+	#refusalToSend(number: number, isForced: boolean): string | null {
 		if (this.#held.isOutdated(number, this.#options.cluster()))
 			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
 		const {conversation} = this.#state;
-		const {lines, isUnsure} = this.#held.groups.get(number)!;
-		const first = parseTypedLine(lines[0]!, this.input);
+		const destination = this.#typedIn(number);
+		const {conversation: typedIn, isUnsure} = destination;
+		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.input);
 		const editsLast =
 			first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
 		if (editsLast && (isUnsure || typedIn !== conversation))
@@ -386,7 +392,7 @@ export class LineScreen {
 		if (isUnsure && first.type === 'command' && refersToMessage(first.name))
 			return refusalOfReference(number);
 		if (typedIn.startsWith('@') && typedIn !== conversation)
-			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.input), this.#here);
+			return refusalOfMoved(number, destination, describeDestination(typedIn, this.input), this.#here);
 		return !isUnsure || (this.#isDestinationChosen && conversation.startsWith('@'))
 			? null
 			: refusalOfUnsure(number, typedIn, this.#here);
@@ -410,21 +416,25 @@ export class LineScreen {
 
 	#explain(number: number, action?: string): void {
 		const group = this.#held.groups.get(number);
-		if (group) this.#options.print(adviceOnHeld(number, group, this.#here, action));
+		if (!group) return;
+		const name = sharedCommandOf(group.lines[0]!);
+		const namesDestination = name === 'msg' || refersToMessage(name);
+		const effect = action ?? (group.isUnsure && namesDestination ? 'tries it again' : undefined);
+		this.#options.print(adviceOnHeld(number, this.#typedIn(number), this.#here, effect));
 	}
 
 	#showKept(): void {
 		if (this.#hasShownKept) return;
 		this.#hasShownKept = true;
 		const {print} = this.#options;
-		for (const [number, group] of this.#held.groups) {
-			const {conversation, isUnsure, lines, origin} = group;
+		for (const [number, {lines, origin}] of this.#held.groups) {
 			if (!origin) continue;
+			const {conversation, isUnsure} = this.#typedIn(number);
 			const when = `while you wrote to ${describeDestination(conversation, this.input)}`;
 			print(`not sent before the window closed, ${isUnsure ? 'and possibly private' : when}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
-			const action = refersToMessage(sharedCommandOf(lines[0]!)) ? 'tries it again' : undefined;
-			print(isUnsure ? adviceOnHeld(number, group, this.#here, action) : adviceOnKept(number, conversation));
+			if (isUnsure) this.#explain(number);
+			else print(adviceOnKept(number, conversation));
 		}
 	}
 

@@ -60,7 +60,7 @@ describe('the lines after a refused one', () => {
 		const first = await open();
 		await first.ask('/msg ann', /^writing to ann, privately/m);
 		await first.ask('/foo bar', /foo/);
-		await first.ask('one', /^\/msg ann and then \/send 1 sends it there; .* \/send 1 asks first; /m);
+		await first.ask('one', /^if it is not for ann, enter \/msg NICK and \/send 1, and confirm; /m);
 		await first.ask('two', /^held back as 2: two$/m);
 		first.enter('/quit');
 		await first.untilEnd();
