@@ -364,7 +364,7 @@ describe.each<[string, () => Chat, readonly string[]]>([
 			fc.asyncProperty(thoughts, fc.option(stray, {freq: 2}), async (...script) => {
 				sent += await check(...script);
 			}),
-			{numRuns: 250},
+			{numRuns: 400},
 		);
 		// A screen that sends nothing would pass the other checks.
 		expect(sent).toBeGreaterThan(100);

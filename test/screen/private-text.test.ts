@@ -503,6 +503,7 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	["alt+1 '/me %' enter '/msg bob,carol' enter '/send 1' enter"],
 	["'/foo bar' enter '%' enter '/msg carol' enter '/send 1' enter"],
 	["'/foo bar' enter '%' enter", {type: 'exit'}, "'/msg carol' enter '/send 1' enter"],
+	['alt+2', {type: 'misread', key: 'alt+3'}],
 	["'%' enter alt+1 ctrl+r enter enter"],
 	["'%' ctrl+u alt+1 ctrl+y enter"],
 	["'/reply 1 %' enter alt+1"],

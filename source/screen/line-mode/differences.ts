@@ -45,7 +45,7 @@ import {
 } from './commands.ts';
 import type {TypedLine} from './draft.ts';
 import {openerOf} from './held-advice.ts';
-import type {Destination} from './held-lines.ts';
+import type {TypedIn} from './held-lines.ts';
 
 /** The result of an event or a line. */
 export type LineResult = UpdateResult & {
@@ -71,7 +71,7 @@ export type Listing =
 export type Held = {
 	/** The line in the form in which /send enters it. */
 	readonly line: TypedLine;
-	readonly destination: Destination;
+	readonly destination: TypedIn;
 	/** Describes the effect of /send, if it does not simply send the line. */
 	readonly action?: string;
 	/** Set if the line is held only because the destination is unsure. */
@@ -186,7 +186,7 @@ export function onLine(
 	return line.text.trim() === '' ? answer(state) : enter(state, line, parsed, input);
 }
 
-export const destinationOf = ({conversation, unsure}: UiState): Destination => ({
+export const destinationOf = ({conversation, unsure}: UiState): TypedIn => ({
 	conversation,
 	isUnsure: unsure !== null,
 });

@@ -3,7 +3,7 @@
  * `describeDestination`.
  */
 
-import type {Destination} from './held-lines.ts';
+import type {TypedIn} from './held-lines.ts';
 
 const adviceOnForce = (number: number, action: string): string =>
 	`/send ${number}! (with the exclamation mark) ${action}`;
@@ -17,7 +17,7 @@ const adviceOnUnsure = (number: number, conversation: string, here: string): str
 /** Says how to go on with a group; see `Held` for the other parameters. */
 export function adviceOnHeld(
 	number: number,
-	{conversation, isUnsure}: Destination,
+	{conversation, isUnsure}: TypedIn,
 	here: string,
 	action?: string,
 ): string {
@@ -37,7 +37,7 @@ export const refusalOfUnsure = (number: number, typedIn: string, here: string): 
 export const refusalOfReference = (number: number): string =>
 	`its message number may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
 
-export function refusalOfMoved(number: number, typedIn: Destination, there: string, here: string): string {
+export function refusalOfMoved(number: number, typedIn: TypedIn, there: string, here: string): string {
 	const back = `${openerOf(typedIn.conversation)} goes back there`;
 	const force = adviceOnForce(number, `sends it to ${here}`);
 	// Whoever has chosen other people after a slip must not be led back to the wrong ones.

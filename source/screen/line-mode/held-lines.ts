@@ -3,20 +3,20 @@ import {refersToMessage, sharedCommandOf} from './commands.ts';
 import type {TypedLine} from './draft.ts';
 
 /** Where a line was typed. */
-export type Destination = {
+export type TypedIn = {
 	readonly conversation: string;
 	/** Whether the line may instead be for a private conversation that was never reached. */
 	readonly isUnsure: boolean;
 };
 
 /** Lines that were not sent, in the form in which they outlast their window. */
-export type KeptLines = Destination & {
+export type KeptLines = TypedIn & {
 	/** The id of the cluster that their message numbers refer to, or null if none was reached. */
 	readonly cluster: string | null;
 	readonly texts: readonly string[];
 };
 
-type Group = Destination & {
+type Group = TypedIn & {
 	readonly lines: TypedLine[];
 	/** Set if an earlier window has left the lines. */
 	readonly origin?: Pick<KeptLines, 'cluster'>;
@@ -49,7 +49,7 @@ export class HeldLines {
 	/**
 	 * Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group.
 	 */
-	add(line: TypedLine, destination: Destination, number = 0): number {
+	add(line: TypedLine, destination: TypedIn, number = 0): number {
 		const group = this.#groups.get(number);
 		group?.lines.push(line);
 		if (group) return number;

@@ -43,7 +43,7 @@ import {
 	refusalOfReference,
 	refusalOfUnsure,
 } from './held-advice.ts';
-import {type Destination, HeldLines, type KeptLines} from './held-lines.ts';
+import {HeldLines, type KeptLines, type TypedIn} from './held-lines.ts';
 
 /**
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
@@ -372,7 +372,7 @@ export class LineScreen {
 	}
 
 	/** Returns where a group was typed, with the latest known nicks. */
-	#typedIn(number: number): Destination {
+	#typedIn(number: number): TypedIn {
 		const {conversation, isUnsure} = this.#held.groups.get(number)!;
 		return {conversation: this.#state.renames.conversationOf(conversation), isUnsure};
 	}

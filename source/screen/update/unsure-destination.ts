@@ -77,8 +77,10 @@ function privateDestinationOf(state: UiState): string | null {
  * is the state after an ordinary switch.
  */
 export function withSwitchByDigit(state: UiState, shown: UiState, {now}: ScreenInput): UiState {
-	const {unsure} = state;
-	if (shown.conversation === state.conversation) return {...shown, unsure};
+	if (shown.conversation === state.conversation) return {...shown, unsure: state.unsure};
+	// Going back undoes the earlier switch, but may itself be misread.
+	const unsure =
+		state.unsure?.type === 'digit' && state.unsure.from === shown.conversation ? null : state.unsure;
 	const destination = privateDestinationOf(state);
 	const {line} = current(state);
 	const leavesDraft = destination !== null && line.text !== '';
@@ -89,7 +91,6 @@ export function withSwitchByDigit(state: UiState, shown: UiState, {now}: ScreenI
 		return isResumed ? {...each, line: {...each.line, doubt: undefined}} : each;
 	});
 	const next = {...shown, conversations};
-	if (unsure?.type === 'digit' && unsure.from === shown.conversation) return next;
 	if (unsure?.type === 'digit' ? unsure.lapsesAt === null : unsure !== null) return {...next, unsure};
 	const lapsesAt = leavesDraft ? null : now + joinedKeyMs;
 	if (unsure?.type === 'digit') return {...next, unsure: {...unsure, lapsesAt}};

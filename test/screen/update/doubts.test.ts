@@ -35,6 +35,8 @@ describe('the first message after Alt and a digit', () => {
 		["alt+1 '234 is the code' enter", 'You left @ann', '#main 234 is the code'],
 		["'it is ' alt+1 alt+2 '34' enter", 'You left @ann', '#ops 34'],
 		["'it is ' alt+3 '4' enter", 'You left @ann', '@eve 4'],
+		["alt+3 alt+4 '5 is the code' enter", 'You left @eve', '@ann 5 is the code'],
+		["alt+3 'it is ' alt+4 '5' enter", 'You left @eve', '@ann 5'],
 		["alt+1 '//2 of it' enter", 'You left @ann', '#main /2 of it'],
 		["alt+1 '/topic 2' enter", 'You left @ann', '#main 2'],
 		["'/join #main' enter '/msg ann it is ' alt+2 '34' enter", 'You left a private message', '#ops 34'],
