@@ -49,3 +49,30 @@ test('the advice after a slip does not lead back to the conversation that the us
 		'not sent: it was typed while you wrote to bob, privately; /send 1! (with the exclamation mark) sends it to carol, privately',
 	]);
 });
+
+test('a room does not lead back to that conversation either', async () => {
+	const {type, reopen} = await openChat();
+	await type("'/msg bob' enter '/mgs carol hi' enter");
+	await reopen();
+	expect(await type("'/send 1' enter")).toEqual([
+		expect.stringMatching(/^not sent: it may be for somebody else; if it is not for bob, enter \/msg NICK/),
+	]);
+});
+
+test.each(['/join #main', '/msg bob'])(
+	'a /msg that was held after %s is not promised to the people who were chosen later',
+	async opener => {
+		const {type} = await openChat();
+		await type(`'${opener}' enter '/msg carol hi' left enter '/msg bob,carol' enter`);
+		expect(await type("'/send 1' enter")).toEqual([
+			'not sent: its name may be mistyped; /send 1! (with the exclamation mark) tries it again',
+		]);
+	},
+);
+
+test('an /edit that can no longer be sent is not offered for another try', async () => {
+	const {type} = await openChat();
+	const advice = (await type("'/msg bob' enter '/edit mine' left enter")).at(-1);
+	expect(advice).toMatch(/type it again, and \/drop 1$/);
+	expect(await type("'/send 1!' enter")).toEqual([`not sent: ${advice}`]);
+});

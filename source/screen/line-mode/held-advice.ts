@@ -31,17 +31,20 @@ export function adviceOnHeld(
 export const adviceOnKept = (number: number, conversation: string): string =>
 	`to go on there, enter ${openerOf(conversation)} and then /send ${number}; /drop ${number} discards the text`;
 
+export const adviceOnEdit = (number: number): string =>
+	`its /edit could change another message than you meant; type it again, and /drop ${number}`;
+
 export const refusalOfUnsure = (number: number, typedIn: string, here: string): string =>
 	`it may be ${typedIn.startsWith('@') ? 'for somebody else' : 'private'}; ${adviceOnUnsure(number, typedIn, here)}`;
 
-export const refusalOfReference = (number: number): string =>
-	`its message number may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
+export const refusalOfMistyped = (number: number, argument: 'name' | 'message number'): string =>
+	`its ${argument} may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
 
 export function refusalOfMoved(number: number, typedIn: TypedIn, there: string, here: string): string {
 	const back = `${openerOf(typedIn.conversation)} goes back there`;
 	const force = adviceOnForce(number, `sends it to ${here}`);
 	// Whoever has chosen other people after a slip must not be led back to the wrong ones.
-	return typedIn.isUnsure && !here.startsWith('#')
+	return typedIn.isUnsure
 		? `it was typed while you wrote to ${there}; ${force}`
 		: `it was typed while you wrote to ${there}; ${back}, and ${force}`;
 }

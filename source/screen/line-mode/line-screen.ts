@@ -37,10 +37,11 @@ import {
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
 import {
+	adviceOnEdit,
 	adviceOnHeld,
 	adviceOnKept,
+	refusalOfMistyped,
 	refusalOfMoved,
-	refusalOfReference,
 	refusalOfUnsure,
 } from './held-advice.ts';
 import {HeldLines, type KeptLines, type TypedIn} from './held-lines.ts';
@@ -383,19 +384,23 @@ export class LineScreen {
 		const {conversation} = this.#state;
 		const destination = this.#typedIn(number);
 		const {conversation: typedIn, isUnsure} = destination;
+		if (this.#editsLast(number) && (isUnsure || typedIn !== conversation)) return adviceOnEdit(number);
+		const isMoved = typedIn.startsWith('@') && typedIn !== conversation;
+		if (isForced || !(isUnsure || isMoved)) return null;
+		const name = sharedCommandOf(this.#held.groups.get(number)!.lines[0]!);
+		if (name === 'msg') return refusalOfMistyped(number, 'name');
+		if (isUnsure && refersToMessage(name)) return refusalOfMistyped(number, 'message number');
+		if (isUnsure && !(this.#isDestinationChosen && conversation.startsWith('@')))
+			return refusalOfUnsure(number, typedIn, this.#here);
+		return isMoved
+			? refusalOfMoved(number, destination, describeDestination(typedIn, this.input), this.#here)
+			: null;
+	}
+
+	/** Whether a group starts with an /edit that names no message. */
+	#editsLast(number: number): boolean {
 		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.input);
-		const editsLast =
-			first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
-		if (editsLast && (isUnsure || typedIn !== conversation))
-			return `its /edit could change another message than you meant; type it again, and /drop ${number}`;
-		if (isForced) return null;
-		if (isUnsure && first.type === 'command' && refersToMessage(first.name))
-			return refusalOfReference(number);
-		if (typedIn.startsWith('@') && typedIn !== conversation)
-			return refusalOfMoved(number, destination, describeDestination(typedIn, this.input), this.#here);
-		return !isUnsure || (this.#isDestinationChosen && conversation.startsWith('@'))
-			? null
-			: refusalOfUnsure(number, typedIn, this.#here);
+		return first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
 	}
 
 	get #here(): string {
@@ -420,7 +425,8 @@ export class LineScreen {
 		const name = sharedCommandOf(group.lines[0]!);
 		const namesDestination = name === 'msg' || refersToMessage(name);
 		const effect = action ?? (group.isUnsure && namesDestination ? 'tries it again' : undefined);
-		this.#options.print(adviceOnHeld(number, this.#typedIn(number), this.#here, effect));
+		const advice = adviceOnHeld(number, this.#typedIn(number), this.#here, effect);
+		this.#options.print(group.isUnsure && this.#editsLast(number) ? adviceOnEdit(number) : advice);
 	}
 
 	#showKept(): void {
