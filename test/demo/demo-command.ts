@@ -26,7 +26,7 @@ export async function expectDemoToPass(name: string, repetitions?: number): Prom
 	const {code, stdout, stderr} = await demo([argument, '--json']);
 	const {ok, scenarios: results} = JSON.parse(stdout) as DemoOutput;
 	// Assert this first, so that a failure prints its reason and the progress log.
-	expect({...results[0], progress: ok ? '' : stderr}).toMatchObject({
+	expect({...results[0], progress: ok ? '' : `${stderr}${results[0]?.seen}`}).toMatchObject({
 		scenario: name,
 		outcome: 'PASS',
 		ok: true,

@@ -1,15 +1,17 @@
 import {existsSync} from 'node:fs';
 import {open, rm} from 'node:fs/promises';
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {formatVerdicts} from '../../cli/commands/demo.ts';
 import {assume, expect as expectOfReplicas} from '../../source/demo/harness/expectations.ts';
 import {IrcWitness} from '../../source/demo/harness/irc-witness.ts';
 import {runScenario} from '../../source/demo/harness/runner.ts';
 import {type RunPhase, type Scenario, singleClusterScenario} from '../../source/demo/harness/scenario.ts';
+import {StatusMonitor} from '../../source/demo/harness/status-monitor.ts';
 import type {TestCluster} from '../../source/demo/harness/test-cluster.ts';
 import {failover} from '../../source/demo/scenarios/failover.ts';
 import {isolatedRejoin} from '../../source/demo/scenarios/isolated-rejoin.ts';
 import {tour} from '../../source/demo/tour.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {testWithTools} from '../support/tools.ts';
 
 const options = {log: () => {}, watchProcessors: () => () => false};
@@ -29,6 +31,22 @@ async function runWithoutPass(scenario: Scenario, isBusy = false) {
 
 const singleReplicaScenario = (run: (cluster: TestCluster) => Promise<string>): Scenario =>
 	singleClusterScenario({...definition, options: {f: 0}, run});
+
+test('a restarted replica may report a shorter log, even if the monitor finds it by itself', async () => {
+	const onStarted = jest.spyOn(StatusMonitor.prototype, 'onStarted').mockImplementation(() => {});
+	onCleanup(() => onStarted.mockRestore());
+	const scenario = singleReplicaScenario(async cluster => {
+		cluster.startClients();
+		await cluster.waitForMessages(10);
+		await cluster.kill(0);
+		await cluster.restart(0);
+		return 'restarted';
+	});
+	expect(await runScenario(scenario, 1, options)).toMatchObject({outcome: 'PASS'});
+	// The history checker lets a log shrink only between two readers.
+	const {reads} = onStarted.mock.contexts[0] as StatusMonitor;
+	expect([...new Set(reads.map(({reader}) => reader))]).toEqual(['replica 0 in run 1', 'replica 0 in run 2']);
+});
 
 test('formatVerdicts prints one line per scenario, after the directories of failed runs', () => {
 	const verdicts = formatVerdicts([

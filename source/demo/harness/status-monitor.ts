@@ -46,22 +46,22 @@ export class StatusMonitor {
 		return replica?.isConnected ? (replica.status ?? undefined) : undefined;
 	}
 
+	/** Must precede each process of a replica, because the monitor may reach it before `onStarted`. */
+	beginRun(id: ReplicaId): void {
+		// First consume any status of the previous run that the monitor's store has not yet emitted.
+		this.#readStatuses();
+		this.#runs.set(id, (this.#runs.get(id) ?? 0) + 1);
+	}
+
 	/** Connects immediately to a replica that has just started listening. */
 	onStarted(id: ReplicaId): void {
-		this.#beginRun(id);
 		this.#monitor.dial(id);
 	}
 
 	/** Forgets a replica's log length and view, because its storage has been replaced. */
 	onStorageChanged(id: ReplicaId): void {
-		// First consume any status from the old storage that the monitor's store has not yet emitted.
-		this.#readStatuses();
-		this.#beginRun(id);
+		this.beginRun(id);
 		this.#views.delete(id);
-	}
-
-	#beginRun(id: ReplicaId): void {
-		this.#runs.set(id, (this.#runs.get(id) ?? 0) + 1);
 	}
 
 	#readStatuses(): void {

@@ -378,6 +378,7 @@ export class TestCluster extends ScenarioCluster {
 		const {environment, heapMegabytes} = this.#options;
 		const nodeOptions = `--max-old-space-size=${heapMegabytes} ${environment?.NODE_OPTIONS ?? ''}`;
 		const lines: string[] = [];
+		this.#statusMonitor.beginRun(id);
 		const replica = new ReplicaProcess({
 			id,
 			configPath: this.files.replicaConfigPath(id),
