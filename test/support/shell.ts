@@ -73,12 +73,17 @@ export class Shell {
 
 	/**
 	 * Resolves with the next matching line after the one that matched last. A line that is redrawn counts as a
-	 * new line.
+	 * new line. The wait goes on for as long as the command prints progress.
 	 */
 	async waitForLine(pattern: RegExp): Promise<string> {
 		const find = () =>
 			this.#lines.findIndex((line, index) => index >= this.#matchedLines && pattern.test(line));
-		await this.#waitUntil(() => find() !== -1, `${pattern}`);
+		const progress = () => new Set(this.#lines).size;
+		while (find() === -1) {
+			const before = progress();
+			await this.#waitUntil(() => find() !== -1 || progress() > before, `${pattern}`);
+		}
+
 		this.#matchedLines = find() + 1;
 		return this.#lines[this.#matchedLines - 1]!;
 	}
