@@ -10,6 +10,7 @@ import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {root} from '../source-files.ts';
+import {pollUntil} from '../support/wait.ts';
 import {TestDirectory} from './test-process.ts';
 
 /** Runs a command from the sources, so that it includes a mutant. */
@@ -17,6 +18,17 @@ function run(cluster: ClusterConfig, ...args: readonly string[]) {
 	const directory = new TestDirectory();
 	writeFileSync(join(directory.path, 'cluster.json'), JSON.stringify(cluster));
 	return directory.start(args, join(root, 'cli/main.ts')).exited;
+}
+
+/** Repeats `monitor --once` during an election, which a busy machine can cause at any time. */
+async function monitorWithLeader(cluster: ClusterConfig) {
+	let result: Awaited<ReturnType<typeof run>> | undefined;
+	const hasLeader = async () => {
+		result = await run(cluster, 'monitor', '--once');
+		return result.code !== exitCodes.unavailable;
+	};
+	await pollUntil(hasLeader, () => `a leader in:\n${result?.stdout}`);
+	return result;
 }
 
 test('--batch fails if its last message is missing from the log', async () => {
@@ -59,7 +71,7 @@ test('--batch and monitor --once report diverged logs exactly if the files diffe
 
 	const verdictsOn = async (config: ClusterConfig) => [
 		await run(config, '--batch', '3', '--plain', '--via', '0'),
-		await run(config, 'monitor', '--once'),
+		await monitorWithLeader(config),
 	];
 	const saying = (code: number, text: string) => ({code, stdout: expect.stringContaining(text)});
 	expect(await verdictsOn(original.config)).toMatchObject([

@@ -29,7 +29,9 @@ test.concurrent('says what is unread, reads it in order, and keeps the rest for 
 	await ann.submit('not his room', targetOf('#other'));
 
 	const second = await open();
-	expect(second.text).toContain('unread: 33 in #ops, 11 in #main, 1 in @ann (shown above); /unread reads');
+	expect(await second.waitUntil(/unread: .*\/unread reads/)).toContain(
+		'unread: 33 in #ops, 11 in #main, 1 in @ann (shown above); /unread reads',
+	);
 	await ann.delete(3);
 	await ann.submit('live', targetOf('#ops'));
 	await second.waitUntil(/ann: live/);
@@ -40,7 +42,9 @@ test.concurrent('says what is unread, reads it in order, and keeps the rest for 
 	await second.ask('/quit', /\[exit 0\]/);
 
 	const third = await open();
-	expect(third.text).toContain('unread: 19 in #ops, 6 in #main (shown above); /unread');
+	expect(await third.waitUntil(/unread: .*\/unread reads/)).toContain(
+		'unread: 19 in #ops, 6 in #main (shown above); /unread',
+	);
 	expect(numbersIn(await third.ask('/unread', /nothing more is unread/))).toEqual(
 		range(21, 44).filter(number => number % 4),
 	);
@@ -57,7 +61,7 @@ test.concurrent('/unread clear counts everything as read, and a first visit has 
 	await first.ask('/join ops\r/quit', /\[exit 0\]/);
 	for (const number of range(1, 12)) await ann.submit(`missed ${number}`);
 	const second = await open();
-	expect(second.text).toContain('unread: 12 in #main;');
+	expect(await second.waitUntil(/unread: .*\/unread reads/)).toContain('unread: 12 in #main;');
 	expect(numbersIn(await second.ask('/unread clear', /nothing more is unread/))).toEqual([]);
 	await second.ask('/quit', /\[exit 0\]/);
 	expect((await open()).text).not.toContain('unread');
@@ -68,7 +72,7 @@ test.concurrent('a first visit leaves a mention unread until it has been printed
 	await ann.submit('@bob please sign');
 	for (const number of range(1, 12)) await ann.submit(`old ${number}`);
 	const first = await open();
-	expect(first.text).toContain('unread: 1 in #main;');
+	expect(await first.waitUntil(/unread: .*\/unread reads/)).toContain('unread: 1 in #main;');
 	await first.ask('/quit', /\[exit 0\]/);
 	const second = await open();
 	expect(await second.ask('/unread', /nothing more is unread/)).toContain('@bob please sign');
