@@ -46,7 +46,7 @@ export class StatusMonitor {
 		return replica?.isConnected ? (replica.status ?? undefined) : undefined;
 	}
 
-	/** Must precede each process of a replica, because the monitor may reach it before `onStarted`. */
+	/** Begins a replica's next run. Call it before the launch: the monitor may connect before `onStarted`. */
 	beginRun(id: ReplicaId): void {
 		// First consume any status of the previous run that the monitor's store has not yet emitted.
 		this.#readStatuses();

@@ -43,7 +43,7 @@ export const refusalOfMistyped = (number: number, argument: 'name' | 'message nu
 export function refusalOfMoved(number: number, typedIn: TypedIn, there: string, here: string): string {
 	const back = `${openerOf(typedIn.conversation)} goes back there`;
 	const force = adviceOnForce(number, `sends it to ${here}`);
-	// Whoever has chosen other people after a slip must not be led back to the wrong ones.
+	// An unsure line may not be meant for the conversation that it was typed in, so do not suggest that one.
 	return typedIn.isUnsure
 		? `it was typed while you wrote to ${there}; ${force}`
 		: `it was typed while you wrote to ${there}; ${back}, and ${force}`;
