@@ -21,7 +21,7 @@ export const test = testWithTools(
 	['ip', 'bash', 'zsh'],
 	machines ? undefined : 'this user is not allowed to create network namespaces',
 );
-export const timeoutMs = 900_000;
+export const timeoutMs = 360_000;
 
 type Block = {readonly language: string; readonly text: string};
 
