@@ -2,11 +2,11 @@ import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
 import {afterAll, afterEach, beforeAll, expect} from '@jest/globals';
 import axe from 'axe-core';
-import {type Browser, chromium, type Page} from 'playwright-core';
+import {type Browser, chromium, type Locator, type Page} from 'playwright-core';
 import {root} from '../source-files.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {findTool, testWithTools} from '../support/tools.ts';
-import {waitTimeoutMs} from '../support/wait.ts';
+import {pollUntil, waitTimeoutMs} from '../support/wait.ts';
 
 export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).href;
 export const testInBrowser = testWithTools(['chromium']);
@@ -62,6 +62,23 @@ export function startBrowser() {
 
 export const waitForScreen = (page: Page, text: string) =>
 	page.locator('.screen').filter({hasText: text}).waitFor();
+
+/**
+ * Waits for an element as long as the playground's clock advances, because a busy machine needs half a minute
+ * for a simulated second of load. A scenario that is stuck fails by itself, in simulated time.
+ */
+export async function waitWhileSimulating(element: Locator): Promise<void> {
+	const page = element.page();
+	const time = () => page.locator('#time').textContent();
+	while (!(await element.isVisible())) {
+		const before = await time();
+		await pollUntil(
+			async () => (await element.isVisible()) || (await time()) !== before,
+			`${element}, while the clock stands at ${before}`,
+			100,
+		);
+	}
+}
 
 export async function write(page: Page, text: string): Promise<void> {
 	await page.keyboard.type(text);

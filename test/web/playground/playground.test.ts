@@ -14,6 +14,7 @@ import {
 	testInBrowser,
 	uprightPhone,
 	waitForScreen,
+	waitWhileSimulating,
 	write,
 } from '../browser.ts';
 
@@ -94,7 +95,7 @@ describe('the playground in a browser', () => {
 				const proceed = page.getByText('Continue →');
 				const result = page.locator('#caption b').filter({hasText: /PASS|FAIL/});
 				for (;;) {
-					await proceed.or(result).first().waitFor();
+					await waitWhileSimulating(proceed.or(result).first());
 					expect(await hasWholeCaption(page)).toBe(true);
 					if (await result.isVisible()) break;
 					await proceed.click();
@@ -103,13 +104,13 @@ describe('the playground in a browser', () => {
 				expect(await page.locator('#caption').textContent()).toContain('PASS');
 				const url = await share(page);
 				const other = await open(url);
-				await other.getByText('This is the state after').waitFor();
+				await waitWhileSimulating(other.getByText('This is the state after'));
 				expect(await other.locator('#caption').textContent()).not.toContain('differs');
 				expect(logIn(await share(other))).toBe(logIn(url));
 				await other.context().close();
 			}
 		},
-		5 * slowMs,
+		10 * slowMs,
 	);
 
 	testInBrowser(
@@ -269,7 +270,11 @@ describe('the playground in a browser', () => {
 		async () => {
 			const page = await openAtFullSpeed();
 			await page.locator('#run').selectOption('Case 4: a skipped slot');
-			for (let caption = 0; caption < 3; caption++) await page.getByText('Continue →').click();
+			for (let caption = 0; caption < 3; caption++) {
+				await waitWhileSimulating(page.getByText('Continue →'));
+				await page.getByText('Continue →').click();
+			}
+
 			await page.getByText('will answer with a promise').waitFor();
 			// The leader must still be up at this caption: real replicas do not pause, and would fill the hole
 			// without it.
