@@ -4,9 +4,10 @@ import {OwnMessages} from '../../../../source/chat/client/session/own-messages.t
 import {Session} from '../../../../source/chat/client/session/session.ts';
 import {ClientStore} from '../../../../source/chat/client/store/client-store.ts';
 
+const nonce = 'ab'.repeat(16);
+
 /** Opens a session that has two messages to send. `first` resolves with the result of the first. */
 function openSession() {
-	const nonce = 'ab'.repeat(16);
 	const session = new Session(
 		{store: new ClientStore(), newNonce: () => nonce, sendRequest() {}, onSessionIdChanged() {}},
 		'ada',
@@ -49,6 +50,34 @@ describe('Session', () => {
 		for (const replica of [0, 1]) session.onSent(replica);
 		session.onResult({status: 'refused', sessionIndex: 0, session: 5, sequence: 1, reason: 'nameUnknown'});
 		expect(await first).toMatchObject({status: 'unknown'});
+		expect(session.request).toMatchObject({type: 'openSession'});
+	});
+
+	test('reopens after a result that it does not know', async () => {
+		const {first, session} = openSession();
+		session.onSent(0);
+		session.onResult({status: 'unrecognized', sessionIndex: 0, session: 5, sequence: 1});
+		expect(await first).toMatchObject({status: 'unknown'});
+		expect(session.request).toMatchObject({type: 'openSession'});
+	});
+
+	test('has no request once its operations have failed, and reopens for the next', () => {
+		const {session} = openSession();
+		session.onSent(0);
+		session.fail({code: 'denied', reason: 'no access'});
+		expect(session.request).toBeNull();
+		void session.submit('third');
+		expect(session.request).toMatchObject({type: 'openSession'});
+	});
+
+	test('reopens after an administrative change', () => {
+		const {session} = openSession();
+		void session.change({type: 'revoke'});
+		void session.submit('third');
+		for (const sequence of [1, 2])
+			session.onResult({status: 'ok', sessionIndex: 0, session: 5, sequence, position: sequence, slot: 6});
+		expect(session.request).toMatchObject({type: 'revoke'});
+		session.onResult({status: 'opened', sessionIndex: 0, nonce, session: 7, sequence: 0});
 		expect(session.request).toMatchObject({type: 'openSession'});
 	});
 });

@@ -469,7 +469,8 @@ test('a device with a link is not welcomed if the link turns out to be void when
 		0,
 	);
 	const {client, read} = await connect({...newCredentials(), invitation});
-	await pollUntil(() => confirmations.length > 0, 'the hello');
+	await pollUntil(() => confirmations.length + client.unreadCount('welcome') > 0, 'the hello');
+	expect(confirmations).toHaveLength(1);
 	members.revoke('bob');
 	confirmations[0]!(1);
 	expect([await read(), client.unreadCount('welcome')]).toEqual(['invitationUnknown', 0]);
