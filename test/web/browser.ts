@@ -6,7 +6,7 @@ import {type Browser, chromium, type Locator, type Page} from 'playwright-core';
 import {root} from '../source-files.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {findTool, testWithTools} from '../support/tools.ts';
-import {pollUntil, waitTimeoutMs} from '../support/wait.ts';
+import {waitTimeoutMs} from '../support/wait.ts';
 
 export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).href;
 export const testInBrowser = testWithTools(['chromium']);
@@ -68,16 +68,12 @@ export const waitForScreen = (page: Page, text: string) =>
  * for a simulated second of load. A scenario that is stuck fails by itself, in simulated time.
  */
 export async function waitWhileSimulating(element: Locator): Promise<void> {
-	const page = element.page();
-	const time = () => page.locator('#time').textContent();
-	while (!(await element.isVisible())) {
-		const before = await time();
-		await pollUntil(
-			async () => (await element.isVisible()) || (await time()) !== before,
-			`${element}, while the clock stands at ${before}`,
-			100,
-		);
-	}
+	const time = () => element.page().locator('#time').textContent();
+	const before = await time();
+	await element.waitFor().catch(async (error: unknown) => {
+		if ((await time()) === before) throw error;
+		await waitWhileSimulating(element);
+	});
 }
 
 export async function write(page: Page, text: string): Promise<void> {
