@@ -110,7 +110,7 @@ describe('the playground in a browser', () => {
 				await other.context().close();
 			}
 		},
-		10 * slowMs,
+		5 * slowMs,
 	);
 
 	testInBrowser(
